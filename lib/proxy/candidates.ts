@@ -25,6 +25,8 @@ export interface Ranking {
   readonly others: (than: readonly ClusterId[]) => Promise<readonly Target[]>;
   /** True if the first named cluster holds the client's session. It then stays first even while it is ejected. */
   readonly keepsFirst?: boolean;
+  /** An ejection that a few visitors have caused applies only to them. */
+  readonly visitor?: string | undefined;
   /** Absent if the request ignores load. */
   readonly spillable?: Spillable | undefined;
 }
@@ -80,7 +82,9 @@ export class Candidates {
     this.#ranking = ranking;
     this.#now = now;
     this.#mayTry = mayTry;
-    this.#order = ranking.keepsFirst ? ranking.named : ranking.stats.outliers.order(ranking.named, mayTry, now());
+    this.#order = ranking.keepsFirst
+      ? ranking.named
+      : ranking.stats.outliers.order(ranking.named, mayTry, now(), ranking.visitor);
   }
 
   /** Whether a candidate remains without a new routing decision. */
@@ -98,7 +102,7 @@ export class Candidates {
     if (!first || keepsFirst) return false;
     const isDown = stats.outliers.isDown(keyOf(first));
     if (!isDown && first.cluster_id === named[0]?.cluster_id) return false;
-    const down = stats.outliers.down(this.#mayTry, this.#now());
+    const down = stats.outliers.down(this.#mayTry, this.#now(), this.#ranking.visitor);
     // A cluster that counts as down may have an endpoint that has never been tried.
     return down.includes(first.cluster_id) ? isDown : down.length > 1;
   }
@@ -121,7 +125,7 @@ export class Candidates {
     const usable = this.#order.filter(
       (other) =>
         other !== home &&
-        !stats.outliers.isOut(keyOf(other), this.#mayTry, this.#now()) &&
+        !stats.outliers.isOut(keyOf(other), this.#mayTry, this.#now(), this.#ranking.visitor) &&
         spillable?.mayHost?.(other) !== false,
     );
     const last = Math.max(rankIn(home.score ?? 0), Math.min(LAST_TIER, ...usable.map(rankOf)));
@@ -152,11 +156,11 @@ export class Candidates {
   async decideAgain(): Promise<boolean> {
     if (this.#decisions === 0) return false;
     const { outliers } = this.#ranking.stats;
-    const excluded = new Set([...this.#passed, ...outliers.down(this.#mayTry, this.#now())]);
+    const excluded = new Set([...this.#passed, ...outliers.down(this.#mayTry, this.#now(), this.#ranking.visitor)]);
     const found = await this.#ranking.others([...excluded]);
     this.#decisions = found.length === 0 ? 0 : this.#decisions - 1;
     if (found.length === 0) return false;
-    this.#order = outliers.order(found, this.#mayTry, this.#now());
+    this.#order = outliers.order(found, this.#mayTry, this.#now(), this.#ranking.visitor);
     this.#next = 0;
     return true;
   }

@@ -142,7 +142,7 @@ export async function firstAnswer<A extends Answer>(
       candidates.next(running.length > 0 || asked.length - unsent >= maxAttempts - 1 ? asked.at(-1) : undefined);
     asked.push(target.cluster_id);
     const attempt = new Attempt(target, send, now(), transport.control?.());
-    const trialMs = outliers.asked(attempt.key, attempt.askedAt);
+    const trialMs = outliers.asked(attempt.key, attempt.askedAt, choice.visitor);
     attempt.isTrial = trialMs !== null;
     if (trialMs !== null && (hedging?.patienceMs(attempt, 0) ?? null) === null) hedgeAfterMs = trialMs;
     const isGuest = spilledFrom !== undefined && asked.length === 1;
@@ -290,7 +290,7 @@ function judge(
   const tookMs = (attempt.endedAt ?? now) - askedAt;
   const isCached = answer !== null && isFromCache(answer);
   if (isCached) outliers.bypassed(key);
-  const circumstances = isFull ? { page: choice.page, mayEject: false } : choice;
+  const circumstances = isFull ? { page: choice.page, visitor: choice.visitor, mayEject: false } : choice;
   const isEjected =
     !isCached && !mayBeTheClient && isCausedByCluster(ending) && outliers.note(key, ending, now, tookMs, circumstances);
   const isDoubtful = isEjected || (!mayBeTheClient && ["unsent", "broken", "failed"].includes(ending));

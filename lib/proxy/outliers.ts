@@ -39,6 +39,8 @@ const HANGS_AFTER_MS: DurationMs = 4_000;
 const LEAST_POLL_MS: DurationMs = 8_000;
 /** Failure rates are compared from this many requests on, and must differ by both margins. */
 const RATES = { halfLifeMs: 10_000, leastRequests: 20, leastDifference: 0.1, standardErrors: 3 };
+/** Fewer visitors may cause their failures themselves, so their ejection applies only to them. */
+const LEAST_VISITORS = 3;
 const MAX_ENDPOINTS = 128;
 
 interface EndpointStats {
@@ -57,6 +59,11 @@ interface EndpointStats {
   left?: { readonly at: Millis; readonly page: string | undefined };
   servedPage?: string | undefined;
   failedPage?: string | undefined;
+  failedVisitor?: string | undefined;
+  /** The visitors of the consecutive failures. Null once those count for all. */
+  blamed: string[] | null;
+  /** Time of the latest answer to a probe. */
+  aliveAt: Millis;
   ejected: boolean;
   until: Millis;
   /** Number of recent ejections. Each lasts twice as long as the previous one. */
@@ -79,9 +86,15 @@ export function isSameEndpoint(a: Named, b: Named): boolean {
   return a.cluster_id === b.cluster_id && a.url === b.url;
 }
 
+function concerns({ blamed }: EndpointStats, visitor: string | undefined): boolean {
+  return blamed === null || visitor === undefined || blamed.includes(visitor);
+}
+
 /** The facts that the caller knows about a request. */
 export interface Circumstances {
   readonly page?: string | undefined;
+  /** Undefined if requests cannot be told apart by their visitors. */
+  readonly visitor?: string | undefined;
   /** With false, only a refused connection ejects. */
   readonly mayEject?: boolean;
 }
@@ -94,9 +107,9 @@ export class Outliers {
   readonly #of = new BoundedMap<string, EndpointStats>(MAX_ENDPOINTS);
 
   /** Moves ejected endpoints to the end, sorted by the end of their ejection. */
-  order<T extends Named>(candidates: readonly T[], mayTry: boolean, now: Millis): readonly T[] {
+  order<T extends Named>(candidates: readonly T[], mayTry: boolean, now: Millis, visitor?: string): readonly T[] {
     if (!this.#hasEjected) return candidates;
-    const out = candidates.filter((one) => this.isOut(keyOf(one), mayTry, now));
+    const out = candidates.filter((one) => this.isOut(keyOf(one), mayTry, now, visitor));
     if (out.length === 0) return candidates;
     const until = (one: T): Millis => this.#of.get(keyOf(one))?.until ?? 0;
     out.sort((a, b) => until(b) - until(a));
@@ -109,9 +122,9 @@ export class Outliers {
   /**
    * Records that a request was sent. Returns its hedging delay if it is a trial of an ejected endpoint, otherwise null.
    */
-  asked(endpoint: string, now: Millis): DurationMs | null {
+  asked(endpoint: string, now: Millis, visitor?: string): DurationMs | null {
     const seen = this.#of.get(endpoint);
-    if (!seen?.ejected) return null;
+    if (!seen?.ejected || !concerns(seen, visitor)) return null;
     seen.triedAt = now;
     return Math.max(TRIAL_HEDGE_MS, 2 * seen.tookMs);
   }
@@ -137,15 +150,20 @@ export class Outliers {
   }
 
   hasRespondedSince(endpoint: string, since: Millis): boolean {
-    return (this.#of.get(endpoint)?.answeredAt ?? 0) >= since;
+    const { answeredAt = 0, aliveAt = 0 } = this.#of.get(endpoint) ?? {};
+    return Math.max(answeredAt, aliveAt) >= since;
+  }
+
+  noteProbeAnswered(endpoint: string, now: Millis): void {
+    (this.#of.get(endpoint) ?? this.#track(endpoint)).aliveAt = now;
   }
 
   /** Clusters whose known endpoints are all down and not yet due for a trial. */
-  down(mayTry: boolean, now: Millis): ClusterId[] {
+  down(mayTry: boolean, now: Millis, visitor?: string): ClusterId[] {
     const clusters = new Map<ClusterId, boolean>();
     for (const [key, { isDown }] of this.#of) {
       const [id = ""] = key.split(" ", 1);
-      clusters.set(id, clusters.get(id) !== false && isDown && this.isOut(key, mayTry, now));
+      clusters.set(id, clusters.get(id) !== false && isDown && this.isOut(key, mayTry, now, visitor));
     }
     return [...clusters].flatMap(([id, isDown]) => (isDown ? [id] : []));
   }
@@ -170,12 +188,13 @@ export class Outliers {
     ending: ClusterEnding,
     now: Millis,
     tookMs: DurationMs = 0,
-    { page, mayEject = true }: Circumstances = {},
+    { page, visitor, mayEject = true }: Circumstances = {},
   ): boolean {
     const seen = this.#of.get(endpoint) ?? this.#track(endpoint);
     if (now - this.#agedAt >= RATES.halfLifeMs) this.#age(now);
-    seen.requests += 1;
-    seen.bad += Number(ending !== "answered");
+    const isRepeated = ending !== "answered" && visitor !== undefined && visitor === seen.failedVisitor;
+    seen.requests += Number(!isRepeated);
+    seen.bad += Number(!isRepeated && ending !== "answered");
     if (ending === "answered" || ending === "erred") seen.answeredAt = now;
     if (ending !== "broken" && ending !== "late") seen.isRefusing = ending === "unsent";
     if (ending === "answered") {
@@ -185,7 +204,9 @@ export class Outliers {
       seen.failedPage = undefined;
       seen.tookMs += (tookMs - seen.tookMs) * TOOK_WEIGHT;
       // Only a trial ends an ejection. A request that was already in flight does not.
-      if (seen.triedAt !== null) Object.assign(seen, { ejected: false, triedAt: null, requests: 0, bad: 0 });
+      if (seen.triedAt !== null || (seen.ejected && seen.blamed !== null && now >= seen.until))
+        Object.assign(seen, { ejected: false, triedAt: null, requests: 0, bad: 0 });
+      if (!seen.ejected && seen.blamed?.length !== 0) seen.blamed = [];
       return false;
     }
     seen.consecutiveFailures += 1;
@@ -197,10 +218,15 @@ export class Outliers {
       page === (seen.failedPage ?? page) &&
       page !== (seen.servedPage ?? page);
     seen.failedPage = page;
+    seen.failedVisitor = visitor;
+    if (visitor !== undefined && seen.blamed?.includes(visitor) === false) seen.blamed.push(visitor);
+    const standsOut = this.#standsOut(seen);
+    if (visitor === undefined || ending === "unsent" || standsOut || seen.blamed?.length === LEAST_VISITORS)
+      seen.blamed = null;
     if (ending !== "unsent" && !seen.ejected && (isOnePage || !mayEject)) return false;
     // Concurrent requests fail together, which must count as one ejection.
     if (seen.ejected && now < seen.until) return false;
-    if (!seen.ejected && seen.consecutiveFailures < FAILURES_TO_EJECT[ending] && !this.#standsOut(seen)) return false;
+    if (!seen.ejected && seen.consecutiveFailures < FAILURES_TO_EJECT[ending] && !standsOut) return false;
     const ejections = now - seen.until > EJECTION.longestMs ? 0 : seen.ejections;
     this.#hasEjected = true;
     const until = now + delayOf(EJECTION, ejections);
@@ -209,9 +235,9 @@ export class Outliers {
   }
 
   /** Whether the endpoint is ejected and not yet due for a trial. */
-  isOut(endpoint: string, mayTry: boolean, now: Millis): boolean {
+  isOut(endpoint: string, mayTry: boolean, now: Millis, visitor?: string): boolean {
     const seen = this.#of.get(endpoint);
-    if (!seen?.ejected) return false;
+    if (!seen?.ejected || !concerns(seen, visitor)) return false;
     const isBeingTried = seen.triedAt !== null && seen.triedAt >= seen.until && now - seen.triedAt < TRIAL_MS;
     return now < seen.until + (mayTry ? 0 : UNREPEATABLE_AFTER_MS) || isBeingTried;
   }
@@ -241,6 +267,8 @@ export class Outliers {
       answeredAt: 0,
       isDown: false,
       isRefusing: false,
+      blamed: [],
+      aliveAt: 0,
       ejected: false,
       until: 0,
       ejections: 0,

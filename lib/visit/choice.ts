@@ -34,6 +34,7 @@ export class VisitChoice implements Choice {
   readonly named: readonly Target[];
   readonly stats: ServiceStats;
   readonly page: string | undefined;
+  readonly visitor: string | undefined;
   readonly mayEject: boolean;
   readonly spillable: Spillable | undefined;
   readonly hasAffinity: boolean;
@@ -95,9 +96,14 @@ export class VisitChoice implements Choice {
 
     // A session stays, and a doubted endpoint needs its trials.
     const mayHost = (other: Target): boolean =>
-      !lead && !this.trial && !isDoubted(this.#cautionOf(other)) && this.#cautionOf(other)?.state !== "failing";
+      !lead &&
+      !this.trial &&
+      !source.health?.endpoints.areAllSlow &&
+      !isDoubted(this.#cautionOf(other)) &&
+      this.#cautionOf(other)?.state !== "failing";
     this.spillable = source.spillable && { ...source.spillable, mayHost };
     this.page = rules.tellsPagesApart ? visit.path : undefined;
+    this.visitor = rules.tellsPagesApart ? stickyKeyOf(visit) : undefined;
     this.mayEject = service.mayEject;
     this.hasAffinity = session !== null;
     this.isLastResort = first.length === 0;

@@ -30,6 +30,7 @@ export class Endpoints {
   readonly unranked: Cautioned[] = [];
   /** The median duration of the service's requests, or 0 if it is short or unknown. */
   readonly usualMs: DurationMs;
+  readonly areAllSlow: boolean;
   readonly #slowKinds: readonly number[];
   /** True if no endpoint has a public address or name. */
   readonly arePrivate: boolean;
@@ -42,6 +43,7 @@ export class Endpoints {
     const cautions = findings.cautions?.filter(isOwn) ?? [];
     const usual = findings.usual_times?.find(isOwn);
     this.usualMs = usual?.ms ?? 0;
+    this.areAllSlow = usual?.areAllSlow ?? false;
     this.#slowKinds = usual?.slowKinds ?? [];
     const isPublic = ({ url }: Weighted): boolean => !isTunnel(url) && isPublicHost(URL.parse(url)?.hostname ?? "");
     this.arePrivate = !clusters.some(({ record }) => record.endpoints.some(isPublic));

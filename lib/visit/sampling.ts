@@ -7,11 +7,13 @@ import type { Ended } from "../proxy/attempt.ts";
 import type { Target } from "../proxy/candidates.ts";
 import { endingOf, hasFiniteBody, isFailure, isFromCache, statusOf } from "../proxy/ending.ts";
 import type { Observer } from "../proxy/failover.ts";
+import { keyOf } from "../proxy/outliers.ts";
 import { mayAwaitClient, mayBeIdle, type Payload } from "../proxy/payload.ts";
 import { type Answer, type BodyEnd, STALL_MS } from "../proxy/transport.ts";
+import { sleep } from "../waits.ts";
 import { stickyKeyOf } from "./affinity.ts";
 import type { VisitContext } from "./proxied-visit.ts";
-import { type HealthSource, healthOf } from "./source.ts";
+import { type HealthSource, healthOf, type VisitSource } from "./source.ts";
 import { kindOf, type Visit, type VisitedService } from "./visit.ts";
 
 /** Whether the request tests a doubted endpoint, or leaves its session to test a peer. */
@@ -36,6 +38,7 @@ export class Sampling implements Observer {
   trial: Trial = null;
   readonly #visit: Visit;
   readonly #service: VisitedService;
+  readonly #source: VisitSource;
   readonly #health: HealthSource;
   #followed: Followed[] | undefined;
   #attempts = 0;
@@ -43,6 +46,7 @@ export class Sampling implements Observer {
   constructor({ visit, service, source }: VisitContext) {
     this.#visit = visit;
     this.#service = service;
+    this.#source = source;
     this.#health = healthOf(source);
   }
 
@@ -106,6 +110,7 @@ export class Sampling implements Observer {
     if (ending === "late" && followed.base.isRepeat && ms < LATE_MS) return;
     if (answer ? isFromCache(answer) : ending !== "unsent" && mayAwaitClient(followed.payload)) return;
     const result = this.#resultOf({ ending, answer });
+    if (ending === "late" && ms < WAITING_MARKS_MS[0]) return this.#reportOvertaken(followed, ms);
     if (!answer || result !== "served" || !(answer.endsWithStatus || hasFiniteBody(this.#visit.method, answer)))
       return this.#report(followed, result, ms);
     followed.head = { ms, answer };
@@ -132,6 +137,19 @@ export class Sampling implements Observer {
     else this.#report(followed, this.#resultOf({ ending: endingOf(answer, end), answer }, end), ms);
   }
 
+  /** A hedge has won. That is worth a call to the hubs only if the endpoint's silence outlasts a pause. */
+  #reportOvertaken(followed: Followed, ms: DurationMs): void {
+    const { target, base } = followed;
+    this.#report(followed, "unanswered", ms, false);
+    if (this.trial) return;
+    const reporting = sleep(WAITING_MARKS_MS[0] - ms).then(() => {
+      if (this.#source.stats.outliers.hasRespondedSince(keyOf(target), base.at)) return;
+      this.#health.reportUnreachable(target);
+      this.#report(followed, "unanswered", WAITING_MARKS_MS[0]);
+    });
+    this.#health.keep(reporting);
+  }
+
   #of(target: Target): Followed | undefined {
     return this.#followed?.findLast((each) => each.target === target);
   }
@@ -152,7 +170,7 @@ export class Sampling implements Observer {
     return isTurnedAway || statusOf(answer, end) >= 400 ? "refused" : "served";
   }
 
-  #report({ base, target, payload }: Followed, result: Sample["result"], ms: DurationMs): void {
+  #report({ base, target, payload }: Followed, result: Sample["result"], ms: DurationMs, mayAlarm = true): void {
     if ((result === "waiting" || result === "unanswered") && mayBeIdle(payload)) return;
     const now = Date.now();
     const sample = { ...base, result, ms };
@@ -161,7 +179,7 @@ export class Sampling implements Observer {
     const isTrial = state === "ejected" || this.trial !== null;
     if (result === "served" && ms < WAITING_MARKS_MS[0] && isTrial && endpoints.isTelling(sample.kind))
       sampler.notePassedTrial(target);
-    const isNews = state === "ejected" || (state !== "failing" && this.#isAlarming(sample));
+    const isNews = state === "ejected" || (mayAlarm && state !== "failing" && this.#isAlarming(sample));
     const mayEndOutage =
       result === "served" && endpoints.cautioned.some((each) => each.failsAll && each.kinds.includes(sample.kind));
     const isUrgent = isNews || mayEndOutage || endpoints.cautioned.some((each) => each.state === "suspect");
@@ -173,7 +191,8 @@ export class Sampling implements Observer {
     const { result, ms, kind } = sample;
     const { endpoints, sampler } = this.#health;
     if (result === "failed" || result === "cut") return true;
-    const isUnusual = result === "waiting" && ms === MARKS_MS.find((mark) => mark >= SLOW_FACTOR * endpoints.usualMs);
+    const isUnusual =
+      result === "waiting" && ms === WAITING_MARKS_MS.find((mark) => mark >= SLOW_FACTOR * endpoints.usualMs);
     return (isUnusual || result === "unanswered") && !endpoints.isSlowByNature(kind) && sampler.isAlarming(sample);
   }
 }

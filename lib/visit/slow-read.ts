@@ -25,14 +25,8 @@ const SESSION_SILENCE_MS: DurationMs = 3_000;
 const MAX_ENDPOINTS = 128;
 const NOT_MODIFIED = 304;
 
-/** The key is a service's outliers, because they outlast the catalog. */
-const probesOf = new WeakMap<Outliers, BoundedMap<string, Probe>>();
-
-/** The reads of an isolate share the latest probe of each endpoint. */
-interface Probe {
-  readonly sentAt: Millis;
-  isAnswered: boolean;
-}
+/** When each endpoint has last got a probe, which the reads of an isolate share. A service's outliers outlast the catalog. */
+const probedAt = new WeakMap<Outliers, BoundedMap<string, Millis>>();
 
 /** The part of the request's choice that a slow read consults. */
 interface Chosen {
@@ -54,7 +48,7 @@ export class SlowRead implements Hedging {
   readonly #read: Read;
   readonly #choice: Chosen;
   /** The probe that was sent for this attempt, and how long the attempt had waited by then. */
-  #probed: { readonly slow: Waiting; readonly probe: Probe | null; readonly afterMs: DurationMs } | undefined;
+  #probed: { readonly slow: Waiting; readonly sentAt: Millis; readonly afterMs: DurationMs } | undefined;
 
   constructor(context: VisitContext, read: Read, choice: Chosen) {
     this.#context = context;
@@ -64,7 +58,7 @@ export class SlowRead implements Hedging {
 
   patienceMs(slow: Waiting, waitedMs: DurationMs): DurationMs | null {
     if (this.#read.isAnsweredOnce && this.#context.rules.signedInSilenceMs === Infinity) return null;
-    const probe = this.#probed?.slow === slow ? this.#probed.probe : null;
+    const probe = this.#probed?.slow === slow && this.#isUnanswered ? this.#probed : null;
     const marks = [
       this.#firstProbeMs,
       probe ? probe.sentAt - slow.askedAt + this.#probeMs(slow.target) : 0,
@@ -106,44 +100,40 @@ export class SlowRead implements Hedging {
     return isWorse && this.#choice.isKept(target) && !(this.#isUnanswered && isLost());
   }
 
-  /** Sends a probe whenever the wait has grown fourfold, because an endpoint may also stop during a long poll. */
+  /** Probes again whenever the wait has grown fourfold, because an endpoint may also stop during a long poll. */
   #isSilent(slow: Waiting, waitedMs: DurationMs): boolean {
-    const { transport } = this.#read;
-    const { target, key, askedAt } = slow;
-    const send = transport.probe?.bind(transport, target);
-    if (!send) return false;
-    if (this.#probed?.slow !== slow || (!this.#isUnanswered && waitedMs >= 4 * this.#probed.afterMs)) {
-      const since = askedAt + waitedMs / 2;
-      const { stats } = this.#context.source;
-      const probe = stats.outliers.hasRespondedSince(key, since) ? null : this.#probeSince(key, since, send);
-      this.#probed = { slow, probe, afterMs: waitedMs };
-    }
-    const { probe } = this.#probed;
-    return probe !== null && this.#isUnanswered && Date.now() - probe.sentAt >= this.#probeMs(target);
+    if (!this.#read.transport.probe) return false;
+    if (this.#probed?.slow !== slow || (!this.#isUnanswered && waitedMs >= 4 * this.#probed.afterMs))
+      this.#probed = { slow, sentAt: this.#probe(slow, slow.askedAt + waitedMs / 2), afterMs: waitedMs };
+    return this.#isUnanswered && Date.now() - this.#probed.sentAt >= this.#probeMs(slow.target);
   }
 
-  /** The request that has sent a shared probe may have ended, so any later response counts as its answer. */
+  /** Sends a probe, unless the endpoint has responded or got one after `since`. Returns the time from which a response counts. */
+  #probe({ target, key }: Waiting, since: Millis): Millis {
+    const { source } = this.#context;
+    const { outliers } = source.stats;
+    const times = probedAt.get(outliers) ?? new BoundedMap(MAX_ENDPOINTS);
+    const [last = 0, now] = [times.get(key), Date.now()];
+    if (outliers.hasRespondedSince(key, since)) return since;
+    if (since <= last && last <= now) return last;
+    probedAt.set(outliers, times);
+    times.renew(key, now);
+    const noting = this.#read.transport.probe?.(target).then((isAnswered) => {
+      if (isAnswered) outliers.noteProbeAnswered(key, Date.now());
+    });
+    if (noting) healthOf(source).keep(noting);
+    return now;
+  }
+
   get #isUnanswered(): boolean {
-    const { slow, probe } = this.#probed ?? {};
-    if (!slow || !probe) return false;
-    return !probe.isAnswered && !this.#context.source.stats.outliers.hasRespondedSince(slow.key, probe.sentAt);
+    const probed = this.#probed;
+    return (
+      probed !== undefined && !this.#context.source.stats.outliers.hasRespondedSince(probed.slow.key, probed.sentAt)
+    );
   }
 
   #hasResponded({ key }: Waiting): boolean {
     return this.#context.source.stats.outliers.respondedRecently(key, Date.now());
-  }
-
-  /** Returns the endpoint's probe that was sent after `since`. If there is none, it sends one. */
-  #probeSince(key: string, since: Millis, send: () => Promise<boolean>): Probe {
-    const { outliers } = this.#context.source.stats;
-    const probes = probesOf.get(outliers) ?? new BoundedMap(MAX_ENDPOINTS);
-    const [known, now] = [probes.get(key), Date.now()];
-    if (known && since <= known.sentAt && known.sentAt <= now) return known;
-    const probe = { sentAt: now, isAnswered: false };
-    probesOf.set(outliers, probes);
-    probes.renew(key, probe);
-    void send().then((isAnswered) => (probe.isAnswered = isAnswered));
-    return probe;
   }
 
   get #usualMs(): DurationMs {

@@ -26,7 +26,7 @@ import { History, hangs, type Judged, WINDOW_MS } from "./history.ts";
 import { MAX_KINDS_NAMED, MAX_VERDICTS, type Verdict } from "./records.ts";
 import { returnedAfter, Share, type Shares, trialsAfter } from "./share.ts";
 import { IDLE_MS, type SickEndpoint } from "./sick-endpoint.ts";
-import { usualTimesOf } from "./usual-times.ts";
+import { medianOf, usualTimesOf } from "./usual-times.ts";
 
 export interface PassiveHealthOptions {
   readonly self: HubId;
@@ -54,6 +54,8 @@ interface Watched {
   readonly writes: History;
   /** The start of the failures that speak against the endpoint. */
   doubtedSince: Millis | null;
+  /** The duration of its requests while they are slow and no peer does better, or 0. */
+  slowMs: DurationMs;
   sampledAt?: Millis;
   /** The latest sample that was bad, or that has shown a recovery. */
   testedAt?: Millis;
@@ -326,6 +328,7 @@ export class PassiveHealth {
     const key = keyOf(name);
     const verdict = this.#latest.get(key)?.verdict;
     this.#suspects.delete(key);
+    watched.slowMs = 0;
     const mayEnd = verdict && isSick(verdict) && !this.#mustStayOut(verdict, endpoints, now);
     if (mayEnd && hasRecovered(verdict, tellingFor(verdict, watched, now), now)) return this.#end(verdict, now);
     if (verdict?.state === "ejected") return;
@@ -366,6 +369,7 @@ export class PassiveHealth {
     }
     const isOverloaded = this.#noteOverload(watched, found, endpoints, now);
     const isSuspect = (found.peers !== "alike" || isOverloaded) && peers.length > 0;
+    if (!isSuspect) watched.slowMs = medianOf(run.filter(({ result }) => result === "served").map(({ ms }) => ms));
     if ((isSuspect || this.#isSick(key)) && !servesAgain(found))
       this.#suspects.set(key, {
         ...name,
@@ -497,6 +501,7 @@ export class PassiveHealth {
       history: new History(),
       writes: new History(),
       doubtedSince: null,
+      slowMs: 0,
     };
     this.#watched.delete(key);
     this.#watched.set(key, watched);

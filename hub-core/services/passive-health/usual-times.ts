@@ -2,7 +2,7 @@
 
 import { inTurns } from "../../base/in-turns.ts";
 import type { DurationMs } from "../../base/types.ts";
-import type { EndpointName, UsualTimes } from "../traffic/samples.ts";
+import { type EndpointName, LATE_MS, type UsualTimes } from "../traffic/samples.ts";
 import type { History } from "./history.ts";
 
 /** A proxy that knows nothing about a service expects its responses within twice this time. */
@@ -13,6 +13,7 @@ const MAX_SLOW_KINDS = 8;
 interface Sampled {
   readonly name: EndpointName;
   readonly history: History;
+  readonly slowMs: DurationMs;
 }
 
 /** Quick services are left out. */
@@ -27,17 +28,26 @@ export function usualTimesOf(endpoints: Iterable<Sampled>): UsualTimes[] {
       kind,
       ms: medianOf(lists.flatMap(([, times]) => times)),
     }));
-    const typicalMs = medianOf(medians.map(({ ms }) => ms));
+    // While all endpoints are slow, hedges and early reports would only add to the load.
+    const typicalMs = Math.max(medianOf(medians.map(({ ms }) => ms)), ...all.map(({ slowMs }) => slowMs));
     const slowKinds = medians.filter(({ ms }) => ms > 2 * Math.max(QUICK_MS, typicalMs)).map(({ kind }) => kind);
     if (typicalMs <= QUICK_MS && slowKinds.length === 0) return [];
     const { namespace, service } = (all[0] as Sampled).name;
     const ms = typicalMs > QUICK_MS ? Math.round(typicalMs) : 0;
-    return [{ namespace, service, ms, slowKinds: slowKinds.slice(-MAX_SLOW_KINDS) }];
+    return [
+      {
+        namespace,
+        service,
+        ms,
+        slowKinds: slowKinds.slice(-MAX_SLOW_KINDS),
+        ...(all.some(({ slowMs }) => slowMs >= LATE_MS) && { areAllSlow: true }),
+      },
+    ];
   });
   return inTurns([...Map.groupBy(slow, ({ namespace }) => namespace).values()]).slice(0, MAX_SERVICES);
 }
 
 /** The lower one of two middle values, and 0 for none. */
-function medianOf(values: readonly number[]): number {
+export function medianOf(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[(values.length - 1) >> 1] ?? 0;
 }

@@ -75,6 +75,8 @@ export interface UsualTimes extends Pick<EndpointName, "namespace" | "service"> 
   readonly ms: DurationMs;
   /** The kinds that take much longer, such as long polls and exports. */
   readonly slowKinds: readonly number[];
+  /** `ms` is longer than it used to be, and the peers of a slow endpoint have proved no better. */
+  readonly areAllSlow?: boolean;
 }
 
 /** All that a hub has learned from samples, as it travels with each update of a catalog. */
