@@ -22,6 +22,7 @@ import {
   MAIL_SINCE,
   NOTIFICATIONS_SINCE,
   OWN_ANSWERS_SINCE,
+  VISITS_SINCE,
 } from "../services/versions.ts";
 import { DNS_SLOTS } from "../sites/dns/records.ts";
 
@@ -163,6 +164,7 @@ export function tooNew(wanted: Declaration, catalog: CatalogView, links: Pick<Li
       wanted.sites.some((site) => site.redirect_to || site.https_only),
     ],
     ["Notifications by e-mail", MAIL_SINCE, wanted.notifications?.some(({ type }) => type === "email")],
+    ["Services with last_resorts", VISITS_SINCE, wanted.services.some((each) => each.last_resorts !== undefined)],
     [`Services with ${keys.join(" or ")}`, FORWARDING_KEYS_SINCE, keys.length > 0],
   ] as const;
   const used = features.filter(([, , isUsed]) => isUsed);

@@ -264,7 +264,7 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
     ["a=2", true],
     ["mpreg-pass=1; a=2", false],
   ],
-  triesLastResorts: [async (rules) => (await carry(rules, { ranked: [], lastResorts: [B] })).tried, "b", "", "", ""],
+  triesLastResorts: [async (rules) => (await carry(rules, { ranked: [], lastResorts: [B] })).tried, "b", "", "b", ""],
   awaitsCatalog: [
     async (rules) => (await carry(rules, { ranked: [A], later: [A, B], body: "", atA: refuses })).tried,
     "ab",

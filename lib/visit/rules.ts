@@ -171,6 +171,7 @@ export const PROTECTED_RULES: VisitRules<ProblemAnswer | Page> = /* @__PURE__ */
 
   affinity: "cookie",
   spreadsByAddress: true,
+  triesLastResorts: true,
   signedInSilenceMs: 0,
   resendsReads: true,
 

@@ -10,11 +10,13 @@ import {
   askedOf,
   choicesOf,
   ELIGIBLE,
-  isInAbsoluteWindow,
   isStopped,
+  MAX_LIMIT,
   onItsSide,
   type Position,
   partOf,
+  type RouteQuestion,
+  type RouteTarget,
   RoutingTables,
   rowOf,
   tierOf,
@@ -117,45 +119,21 @@ export class SiteCatalog {
 
   /** The router's choice and its alternatives, without those that this Worker may not fetch. */
   best(service: Service, asker: SiteAsker, exclude: readonly ClusterId[], now: Millis): Target[] {
-    const { position, address, sticky, active } = asker;
-    const { name } = service.rules;
-    const { splits, asked_at: askedAt = now } = this.snapshot;
-    const question = {
-      service: name,
-      namespace: service.namespace,
-      position,
-      sticky,
-      exclude,
-      failed: exclude,
-      part: armsOf(splits, service.namespace, name) ? partOf(name, address ?? String(seed())) : null,
-      tags: NONE,
-      version: null,
-      jurisdiction: null,
-      tunnels: true,
-      limit: service.queues.breadth(CANDIDATES, now),
-      maxAgeMs: null,
-      explain: false,
-      strategy: "best",
-      decisionId: null,
-    } as const;
-    const asked = active === undefined ? onItsSide(question, splits) : { ...question, active };
-    const named = choicesOf(this.#tables, askedOf(asked, askedAt, now), sticky ?? String(seed()), now);
+    const named = this.#choices(service, asker, exclude, now);
     const targets = named.filter(({ url }) => mayFetch(url, this.#reach)) as Target[];
     if (targets.length > 0 || named.length === 0) return targets;
     return this.best(service, asker, [...exclude, ...named.map(({ cluster_id }) => cluster_id)], now);
   }
 
-  /**
-   * The clusters that the router leaves out although no operator has closed them, by priority and distance. Their checks
-   * may be wrong, or they may have recovered since the last update.
-   */
-  lastResorts(service: Service, { position, active }: SiteAsker, exclude: readonly ClusterId[], now: Millis): Target[] {
-    if (active !== undefined) return exclude.includes(active) ? [] : this.#activeTargets(service, active, now);
-    const km = ({ record }: ClusterView): number => arcKm(unitVector(position), unitVector(record.coordinates));
+  /** The router's last resorts on all sides of a split, by priority and distance. A stopped version comes last. */
+  lastResorts(service: Service, asker: SiteAsker, exclude: readonly ClusterId[], now: Millis): Target[] {
+    const hasOptedOut = service.rules.last_resorts === false && asker.active === undefined;
+    const asked = { lastResorts: hasOptedOut ? undefined : "open", side: null, limit: MAX_LIMIT } as const;
+    const named = this.#choices(service, asker, exclude, now, asked).map(({ cluster_id }) => cluster_id);
+    const km = ({ record }: ClusterView): number => arcKm(unitVector(asker.position), unitVector(record.coordinates));
     const stopped = ({ record }: ClusterView): number => Number(this.isStopped(service, record.clusterId));
     return this.#clustersOf(service)
-      .filter(({ record }) => !exclude.includes(record.clusterId) && !record.draining && record.state !== "draining")
-      .filter(({ record }) => this.standing(service, record.clusterId, now) !== "closed")
+      .filter(({ record }) => named.includes(record.clusterId))
       .sort((a, b) => stopped(a) - stopped(b) || tierOf(a) - tierOf(b) || km(a) - km(b))
       .flatMap((cluster) => targetsOf(cluster, this.#reach).slice(0, 1))
       .slice(0, CANDIDATES);
@@ -222,10 +200,36 @@ export class SiteCatalog {
     }
   }
 
-  /** The active cluster gets requests even while it fails, because only the hubs may choose another. */
-  #activeTargets(service: Service, active: ClusterId, now: Millis): Target[] {
-    const cluster = this.#clustersOf(service).find(({ record }) => record.clusterId === active);
-    return cluster && !isInAbsoluteWindow(cluster.record, now) ? targetsOf(cluster, this.#reach).slice(0, 1) : [];
+  #choices(
+    service: Service,
+    { position, address, sticky, active }: SiteAsker,
+    exclude: readonly ClusterId[],
+    now: Millis,
+    changes?: Partial<RouteQuestion>,
+  ): RouteTarget[] {
+    const { name } = service.rules;
+    const { splits, asked_at: askedAt = now } = this.snapshot;
+    const question = {
+      service: name,
+      namespace: service.namespace,
+      position,
+      sticky,
+      exclude,
+      failed: exclude,
+      part: armsOf(splits, service.namespace, name) ? partOf(name, address ?? String(seed())) : null,
+      tags: NONE,
+      version: null,
+      jurisdiction: null,
+      tunnels: true,
+      limit: service.queues.breadth(CANDIDATES, now),
+      maxAgeMs: null,
+      explain: false,
+      strategy: "best",
+      decisionId: null,
+    } as const;
+    const usual = active === undefined ? onItsSide(question, splits) : { ...question, active };
+    const asked = changes ? { ...usual, ...changes } : usual;
+    return choicesOf(this.#tables, askedOf(asked, askedAt, now), sticky ?? String(seed()), now);
   }
 
   #clustersOf({ namespace, rules }: Service): ClusterView[] {

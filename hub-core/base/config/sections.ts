@@ -250,7 +250,8 @@ const registry = group({
   deregisterAfterMs: setting("registry.deregister_after", {
     schema: seconds(10, 2_592_000),
     default: 3_600,
-    meaning: "A cluster is removed after this much [downtime](../operation/BACKUPS.md#clusters-that-are-down).",
+    meaning:
+      "A cluster is removed after this much [downtime](../operation/BACKUPS.md#clusters-that-are-down). With `proxy.protect_visits`, a new cluster that has a check and no `ttl` is removed only if you set this key.",
   }),
   adoptAfterMs: setting("registry.adopt_after", {
     schema: seconds(0, 3_600),
@@ -414,6 +415,8 @@ const proxy = group({
   isSet: group({
     timeout: computed((source) => isWritten(source, "proxy.timeout")),
     size: computed((source) => isWritten(source, "proxy.max_request_size")),
+    /** It replaces the default of `proxy.protect_visits`, which is never. */
+    deregisterAfter: computed((source) => isWritten(source, "registry.deregister_after")),
   }),
   retryPart: setting("proxy.retry_budget", {
     schema: z.number().min(0).max(1),

@@ -3,10 +3,13 @@ import type { Millis } from "../../base/types.ts";
 import { decide } from "./decide.ts";
 import type { RouteQuestion } from "./question.ts";
 import type { Basis, RoutingTables } from "./routing-tables.ts";
-import { fallbacksOf } from "./splits.ts";
+import { fallbacksOf, notStopped } from "./splits.ts";
 import { type RouteTarget, targetOf } from "./targets.ts";
 
-/** Ignores the split instead of failing if the client's side has no eligible cluster. A stopped version comes last. */
+/**
+ * Ignores the split instead of failing if the client's side has no eligible cluster. A stopped version comes last,
+ * and is no `checked` last resort.
+ */
 export function orOtherSide(
   tables: RoutingTables,
   asked: Basis | null,
@@ -18,7 +21,8 @@ export function orOtherSide(
     const others = tables.basis({ ...question, side }, now);
     if (others && others.ranking.levels.length > 0) return others;
   }
-  return tables.basis({ ...question, side: null }, now);
+  const mayBeStopped = notStopped(question.side.arms) !== null;
+  return mayBeStopped && question.lastResorts === "checked" ? asked : tables.basis({ ...question, side: null }, now);
 }
 
 /** Returns the chosen cluster and its alternatives. `key` is the sticky key, or else a random text. */

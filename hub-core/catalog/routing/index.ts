@@ -1,13 +1,14 @@
 /** Public API of routing. Other modules import only this file. */
 
 export { NO_ACTIVE_CLUSTER, noActiveCluster } from "./active.ts";
-export { admit, ELIGIBLE, isFull, isInAbsoluteWindow, isWindowOpen } from "./admission.ts";
+export { admit, ELIGIBLE, isFull, isWindowOpen } from "./admission.ts";
 export { type CallerReport, CallerVotes } from "./caller-votes.ts";
 export { type Candidate, rowOf } from "./candidate-table.ts";
 export { choicesOf } from "./choices.ts";
 export { EVIDENCE_KINDS, EVIDENCE_MS, MAX_PATHS } from "./evidence.ts";
 export { applyFilters, readTraits } from "./filters.ts";
 export { findObstacles, listCandidates, type Obstacle } from "./first-choices.ts";
+export { failsOnlyChecks } from "./last-resorts.ts";
 export { vantageKey } from "./latency-column.ts";
 export { REPORT_FRESH_MS } from "./latency-model.ts";
 export { latencyRecords, MAX_RTT_MS } from "./latency-report.ts";

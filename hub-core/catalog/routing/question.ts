@@ -4,6 +4,7 @@ import type { Namespaces } from "../../base/namespaces.ts";
 import type { ClusterId, Coordinates, DurationMs, HubId, Millis } from "../../base/types.ts";
 import { EVIDENCE_MS, type OwnPaths } from "./evidence.ts";
 import type { Filters } from "./filters.ts";
+import type { LastResorts } from "./last-resorts.ts";
 import type { Side } from "./splits.ts";
 
 /** How the client's position was found, best first. */
@@ -38,6 +39,10 @@ export interface RouteQuestion extends Filters {
   readonly failed?: readonly ClusterId[];
   /** The only cluster that a `single_active` service may use now, or null if there is none. Absent for other services. */
   readonly active?: ClusterId | null;
+  /** Makes these clusters eligible too. Only a visit asks for them. */
+  readonly lastResorts?: LastResorts | undefined;
+  /** If no cluster is eligible, the answer names the `checked` last resorts. Hubs of older builds ignore it. */
+  readonly orLastResorts?: boolean;
   /** Requests with the same key go to the same cluster while it remains among the best. */
   readonly sticky: string | null;
   /** Replaces the decision's id as the hash key for spreading. Unlike `sticky`, it changes no share. Older hubs ignore it. */

@@ -1,7 +1,7 @@
 /** Answers routing requests from the current catalog with a cluster, a path through the hubs and the reason. */
 import type { LimitsConfig } from "../../base/config/hub-config.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
-import { answered, type Reply, refused } from "../../base/problem.ts";
+import { answered, type Problem, type Reply, refused } from "../../base/problem.ts";
 import type { Random } from "../../base/random.ts";
 import type { Counters } from "../../base/telemetry/metrics.ts";
 import {
@@ -56,6 +56,8 @@ export interface RouteAnswer {
   readonly explain?: Explanation;
   /** Added by the edge for a `single_active` service. */
   readonly active?: ActiveAnswer;
+  /** Set if the clusters are last resorts. It is the answer for a question without `orLastResorts`. */
+  readonly refusal?: Problem;
 }
 
 /** The part of an answer that many decisions share. Callers must not change it. */
@@ -143,6 +145,8 @@ export function expectedMs(router: Router, question: RouteQuestion, to: ClusterI
   return basis.latency.expected[slotAt(basis.table, basis.latency, row)] as number;
 }
 
+const NONE_ELIGIBLE = "no_eligible_cluster";
+
 export class Router {
   readonly #options: RouterOptions;
   readonly #tables: AnswerTables;
@@ -199,12 +203,18 @@ export class Router {
       });
     }
     if (!decision) {
-      return this.#refuse(503, "no_eligible_cluster", noneEligible(basis.table), {
+      const detail = noneEligible(basis.table);
+      const extra = {
         decision_id: decisionId,
         catalog_version: catalog.version,
         data_age_ms: age,
         explain: this.#tables.explanation(basis, []),
-      });
+      };
+      const again = { ...given, decisionId, lastResorts: "checked", orLastResorts: false } as const;
+      const hasLast = given.orLastResorts && this.basis(again, now)?.ranking.levels.length;
+      const last = hasLast ? this.route(again, now, heardAt) : null;
+      if (!last?.ok) return this.#refuse(503, NONE_ELIGIBLE, detail, extra);
+      return answered({ ...last.value, refusal: refused(503, NONE_ELIGIBLE, detail, extra).problem });
     }
     const outcome = this.#outcome(basis, decision, question.position, key);
     const { chosen, alternatives, path, path_latency_ms, selection, spilled } = outcome;

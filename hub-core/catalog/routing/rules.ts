@@ -7,10 +7,12 @@ import type { Millis } from "../../base/types.ts";
 import { admit, ELIGIBLE, RULES, type RuleName, type Verdict, verdict } from "./admission.ts";
 import { type CandidateTable, rowOf } from "./candidate-table.ts";
 import { applyFilters, type Filters, filtersKey, releaseAt } from "./filters.ts";
+import { withLastResorts } from "./last-resorts.ts";
 import type { RouteQuestion } from "./question.ts";
 import { isOn, isOnTrial, type Side, sidesOf } from "./splits.ts";
 
-export type Constraints = Filters & Pick<RouteQuestion, "namespace" | "exclude" | "failed" | "side" | "active">;
+export type Constraints = Filters &
+  Pick<RouteQuestion, "namespace" | "exclude" | "failed" | "side" | "active" | "lastResorts">;
 
 const SPLIT = verdict("split");
 
@@ -40,7 +42,8 @@ export function evaluateRules(table: CandidateTable, constraints: Constraints, n
   const excluded = new Set(exclude.flatMap((id) => rowOf(table, id) ?? []));
   const canUse = (row: number): boolean => byTraits[traitsOf[row] as number] === ELIGIBLE && !excluded.has(row);
   // The router asks again without the side of a split, so another side comes before an ejected cluster.
-  const admitted = admit(table, { active, canUse: side || table.strained.size === 0 ? null : canUse }, now);
+  const usual = admit(table, { active, canUse: side || table.strained.size === 0 ? null : canUse }, now);
+  const admitted = constraints.lastResorts ? withLastResorts(usual, table, constraints, now) : usual;
   const byState = excluded.size === 0 ? admitted : admitted.slice();
   for (const row of excluded) byState[row] ||= verdict("excluded");
   return {
@@ -70,8 +73,8 @@ export function removedBy(table: CandidateTable, { byTraits, byState }: Verdicts
 
 /** Cache key for the rule results. */
 export function constraintsKey(constraints: Constraints): string {
-  const { namespace, exclude, failed = [], side, active } = constraints;
-  const filters = filtersKey(constraints);
+  const { namespace, exclude, failed = [], side, active, lastResorts = "" } = constraints;
+  const filters = lastResorts + filtersKey(constraints);
   const key = filters ? `${namespace ?? ""} ${filters}` : (namespace ?? "");
   if (!side && exclude.length === 0 && active === undefined) return key;
   return JSON.stringify([key, exclude.toSorted(), failed.toSorted(), side, active === undefined ? [] : [active]]);

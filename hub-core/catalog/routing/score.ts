@@ -134,11 +134,13 @@ export function fixedTerms(cluster: ClusterView, offered: OfferedService): Fixed
   };
 }
 
-function declared({ record }: ClusterView, name: "cost_ms" | "policy_ms" | "priority"): number {
-  const metadata = metadataWith(record, '"routing"');
-  if (metadata === null || typeof metadata !== "object" || Array.isArray(metadata)) return 0;
-  const routing = (metadata as Readonly<Record<string, unknown>>).routing;
-  if (routing === null || typeof routing !== "object") return 0;
-  const value = plainNumber((routing as Readonly<Record<string, unknown>>)[name]);
+function declared(cluster: ClusterView, name: "cost_ms" | "policy_ms" | "priority"): number {
+  const value = plainNumber(routingOf(cluster, name));
   return typeof value === "number" && Number.isFinite(value) ? value : 0;
+}
+
+/** Returns a field of `routing` in the cluster's metadata, which may hold anything. */
+export function routingOf({ record }: ClusterView, name: string): unknown {
+  const metadata = metadataWith(record, '"routing"') as { readonly routing?: Record<string, unknown> | null } | null;
+  return metadata?.routing?.[name];
 }

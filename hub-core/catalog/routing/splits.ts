@@ -133,7 +133,7 @@ export function fallbacksOf(arms: readonly Arm[]): Side[] {
 }
 
 /** The side of all clusters that no rollout has stopped, or null if none has. */
-function notStopped(arms: readonly Arm[]): Side | null {
+export function notStopped(arms: readonly Arm[]): Side | null {
   const stopped = arms.filter(({ canary }) => canary === "stopped");
   return stopped.length > 0 ? { arms: stopped, arm: null } : null;
 }

@@ -90,6 +90,7 @@ function serviceContradictions(service: DeclaredService, at: Path, hosts: readon
     host_header: (service.host_header ?? "site") !== "site",
     cache: service.cache === false,
     passive_health: service.passive_health === true,
+    last_resorts: service.last_resorts === true,
     retry_with_credentials: service.retry_with_credentials === true,
   };
   const found = Object.entries(used).flatMap(([key, isUsed]) => (isUsed ? needsProxy(at, key) : []));

@@ -177,6 +177,11 @@ export const SERVICE = {
     "With `false`, only health checks decide whether an endpoint is used. Failures of [visitors' requests](../sites/REQUESTS.md#passive-health) then eject no endpoint.",
     { edges: true, otherwise: "`true`" },
   ),
+  last_resorts: plain(
+    z.boolean().optional(),
+    "With `false`, a failing cluster is no [last resort](../guides/PROXY.md#last-resorts), even if the service has no other.",
+    { edges: true, otherwise: "`true`" },
+  ),
   retry_with_credentials: plain(
     z.boolean().optional(),
     "With `true`, a read that got 502, 503 or 504 is [repeated](../sites/REQUESTS.md#repeated-requests) even if it has cookies or credentials.",

@@ -29,6 +29,14 @@ test("a cluster is registered from what people type: decimal commas, units, and 
   });
 });
 
+test("--no-last-resort adds to the routing metadata, and its absence adds nothing", () => {
+  const flags = { endpoint: [], service: [] };
+  expect(withFlags({}, { ...flags, lastResort: true })).toEqual({});
+  expect(withFlags({}, { ...flags, lastResort: false, priority: "1" })).toEqual({
+    metadata: { routing: { priority: 1, last_resort: false } },
+  });
+});
+
 test("--priority keeps the rest of a file's metadata", () => {
   const file = { metadata: { team: "a", routing: { cost_ms: 5, priority: 1 } } };
   expect(withFlags(file, { endpoint: [], service: [], priority: "2" })).toEqual({

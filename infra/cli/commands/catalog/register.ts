@@ -41,6 +41,7 @@ interface RegisterOptions extends TargetOptions {
   readonly endpoint: string[];
   readonly service: string[];
   readonly priority?: string;
+  readonly lastResort?: boolean;
   readonly check?: string;
   readonly healthUrl?: string;
   readonly healthInterval?: string;
@@ -72,6 +73,7 @@ export function registerCommand(command: Command): Command {
       [],
     )
     .option("--priority <number>", `0 to ${LAST_TIER}; the cluster gets clients only if no lower number can take them`)
+    .option("--no-last-resort", "send no visitor to the cluster while its check fails, even if there is no other")
     .option(
       "--check <check>",
       "the health check that a hub runs, as in a cluster file: a path such as /health, or a URL",
@@ -165,7 +167,7 @@ interface Registration {
 }
 
 function replacing(body: Registration, options: Flags): Record<string, unknown> {
-  const { id, namespace, clusterRegion, priority, ttl, deregisterAfter } = options;
+  const { id, namespace, clusterRegion, ttl, deregisterAfter } = options;
   const position = positionOf(options);
   const endpoints =
     options.endpoint.length === 0
@@ -181,7 +183,7 @@ function replacing(body: Registration, options: Flags): Record<string, unknown> 
     ...(endpoints === undefined ? {} : { endpoints }),
     ...(options.service.length === 0 ? {} : { services: options.service.flatMap(separateServices).map(service) }),
     ...(check === undefined ? {} : { health_check: check }),
-    ...(priority === undefined ? {} : { metadata: withPriority(body.metadata, priority) }),
+    ...withRouting(body.metadata, options),
     ...(ttl === undefined ? {} : { ttl_ms: durationMs(ttl, "--ttl", { unit: "ms" }) }),
     ...(deregisterAfter === undefined ? {} : { deregister_after_ms: downtimeMs(deregisterAfter) }),
   };
@@ -206,11 +208,13 @@ function positionOf({ place, lat, lon }: Flags): ReturnType<typeof coordinates> 
   throw usageError(`--place and ${lat === undefined ? "--lon" : "--lat"} both say where the cluster is: keep one`);
 }
 
-function withPriority(metadata: Registration["metadata"], typed: string): object {
-  return {
-    ...metadata,
-    routing: { ...metadata?.routing, priority: wholeNumber(typed, "--priority", { most: LAST_TIER }) },
+function withRouting(metadata: Registration["metadata"], { priority, lastResort }: Flags): object {
+  const given = {
+    ...(priority !== undefined && { priority: wholeNumber(priority, "--priority", { most: LAST_TIER }) }),
+    ...(lastResort === false && { last_resort: false }),
   };
+  if (Object.keys(given).length === 0) return {};
+  return { metadata: { ...metadata, routing: { ...metadata?.routing, ...given } } };
 }
 
 function downtimeMs(text: string): number {

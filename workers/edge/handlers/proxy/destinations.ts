@@ -9,6 +9,7 @@ import type { ClusterRecord } from "../../../../hub-core/base/wire/catalog.ts";
 import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
 import {
   MAX_EXCLUDED,
+  MAX_LIMIT,
   onItsSide,
   partOf,
   type RouteAnswer,
@@ -62,8 +63,19 @@ export class Destinations {
     return mayFetch(url, this.#reach);
   }
 
+  /** The eligible clusters of the decision. */
   get named(): Target[] {
-    return reachable(this.#decision, this.#reach);
+    return this.#decision.refusal ? [] : reachable(this.#decision, this.#reach);
+  }
+
+  /** The clusters that fail only their checks, without the `excluded` ones. It never waits. */
+  lastResorts(excluded: readonly ClusterId[]): Target[] {
+    // A hub may have made the decision, with a newer catalog than the mirror.
+    const named = this.#decision.refusal ? reachable(this.#decision, this.#reach) : [];
+    const left = named.filter(({ cluster_id }) => !excluded.includes(cluster_id));
+    if (left.length > 0) return left;
+    const found = this.#atOnce({ ...this.#without(excluded, excluded), lastResorts: "checked", limit: MAX_LIMIT });
+    return found?.slice(0, FURTHER_CANDIDATES) ?? [];
   }
 
   /**
@@ -86,15 +98,8 @@ export class Destinations {
     return withSiblings(targets, endpointsOf, this.#question.sticky ?? this.#question.spread);
   }
 
-  /** Ranks by the mirror as it is. That is no decision of its own, so it is neither counted nor reported. */
   othersAtOnce(than: readonly ClusterId[]): Target[] {
-    const { held } = this.#c.env.sync;
-    const question = { ...this.#without(than, than), decisionId: null };
-    const reply =
-      held?.mirror.covers(question.service) &&
-      held.router.route(onItsSide(question, held.splits), Date.now(), held.heardAt);
-    if (reply) return reply.ok ? reachable(reply.value, this.#reach) : [];
-    return this.named.filter(({ cluster_id }) => !than.includes(cluster_id));
+    return this.#atOnce(this.#without(than, than)) ?? this.named.filter(({ cluster_id }) => !than.includes(cluster_id));
   }
 
   async others(than: readonly ClusterId[], failed = than): Promise<Target[]> {
@@ -113,6 +118,18 @@ export class Destinations {
     this.#decision = decision;
     this.#isLast = this.#leavesNoOthers(decision, question);
     return found;
+  }
+
+  /** Ranks by the mirror as it is, if it has the service. That is no decision of its own, so it is not reported. */
+  #atOnce(question: RouteQuestion): Target[] | null {
+    const { held } = this.#c.env.sync;
+    if (!held?.mirror.covers(question.service)) return null;
+    const reply = held.router.route(
+      onItsSide({ ...question, decisionId: null }, held.splits),
+      Date.now(),
+      held.heardAt,
+    );
+    return reply.ok ? reachable(reply.value, this.#reach) : [];
   }
 
   #without(than: readonly ClusterId[], failed: readonly ClusterId[]): RouteQuestion {

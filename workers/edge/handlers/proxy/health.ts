@@ -15,6 +15,7 @@ import { Sampler } from "../../../../lib/visit/sampler.ts";
 import type { ClusterStanding, HealthSource } from "../../../../lib/visit/source.ts";
 import type { EdgeBindings } from "../../filters/edge-env.ts";
 import type { Destinations } from "./destinations.ts";
+import { lastResortsOf } from "./last-resorts.ts";
 import { pinnedAtEdge, standingAtEdge } from "./sessions.ts";
 
 /** The parts of the request's source that this one reads. */
@@ -84,8 +85,8 @@ export class EdgeHealth implements HealthSource {
     return destinations.withSiblings(others);
   }
 
-  lastResorts(): Target[] {
-    return [];
+  lastResorts(than: readonly ClusterId[], active?: ClusterId): Target[] {
+    return lastResortsOf(this.#env, this.#request, than, active);
   }
 
   standing(cluster: ClusterId): ClusterStanding {

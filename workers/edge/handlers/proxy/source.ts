@@ -6,6 +6,7 @@ import { noActiveCluster, type RouteAnswer, type RouteQuestion } from "../../../
 import { clustersServing, isHealthy } from "../../../../hub-core/catalog/view/service-health.ts";
 import type { Target } from "../../../../lib/proxy/candidates.ts";
 import { isSteered, type ProxyCall, spillableOf } from "../../../../lib/proxy/constraints.ts";
+import { isOfCloudflare } from "../../../../lib/proxy/ending.ts";
 import type { AttemptEnd } from "../../../../lib/proxy/failover.ts";
 import type { Leases } from "../../../../lib/proxy/pipeline.ts";
 import {
@@ -22,6 +23,7 @@ import type { Call } from "../../filters/edge-env.ts";
 import { decisionOf } from "../routing/route/index.ts";
 import { CANDIDATES, Destinations, reachFor } from "./destinations.ts";
 import { EdgeHealth } from "./health.ts";
+import { areLastResortsNext, judgeLastResort, lastResortsOf, mayResort, requestChecks } from "./last-resorts.ts";
 import { learnPath } from "./path-learning.ts";
 
 interface Asked {
@@ -32,7 +34,7 @@ interface Asked {
   readonly isPublic: boolean;
   /** True if the caller has stated a visitor. */
   readonly isVisit: boolean;
-  readonly rules: Pick<VisitRules, "positionSteers">;
+  readonly rules: Pick<VisitRules, "positionSteers" | "triesLastResorts">;
   readonly cf: Request["cf"];
 }
 
@@ -47,6 +49,8 @@ export class EdgeSource implements VisitSource {
   readonly #question: RouteQuestion;
   /** Set by `rank`, which precedes `rankOthers` and `judged`. */
   #destinations: Destinations | undefined;
+  /** No last resort follows an application's own answer. */
+  #hasAnswer = false;
 
   constructor(c: Call, asked: Asked) {
     const { call, question, trail, isPublic, isVisit } = asked;
@@ -75,6 +79,13 @@ export class EdgeSource implements VisitSource {
     return this.#destinations?.decision;
   }
 
+  /** The router's answer without last resorts, if the decision names only those. */
+  get refusal(): Problem | undefined {
+    const { decision } = this;
+    if (!decision?.refusal) return undefined;
+    return { ...decision.refusal, extra: { ...decision.refusal.extra, synced: this.staleMs === undefined } };
+  }
+
   get staleMs(): DurationMs | undefined {
     const { decision } = this;
     return decision && "synced" in decision && decision.synced === false ? decision.data_age_ms : undefined;
@@ -84,19 +95,25 @@ export class EdgeSource implements VisitSource {
     const { namespace, service } = this.trail;
     const { feature, client } = this.#c.env;
     if (!active || this.#destinations?.named[0]?.cluster_id !== active) {
-      const reply = await decisionOf(this.#c, this.#question);
-      if (!reply.ok) return (active ? noActiveCluster(service) : reply).problem;
+      const orLastResorts = this.#asked.rules.triesLastResorts && mayResort(this.#c.env, this.trail);
+      const question = orLastResorts ? { ...this.#question, orLastResorts } : this.#question;
+      const reply = await decisionOf(this.#c, question);
+      if (!reply.ok) return this.#refuse((active ? noActiveCluster(service) : reply).problem);
       this.#destinations = new Destinations(this.#c, this.#question, reply.value, this.#asked.isPublic);
     }
     const destinations = this.#destinations as Destinations;
     const { named, decision } = destinations;
+    const { refusal } = this;
+    if (refusal) return lastResortsOf(this.#c.env, this, [], active).length > 0 ? [] : this.#refuse(refusal);
     const leases = !active && decision.active && feature?.leases(client);
     if (leases) return { keeper: leases.keeper, source: leases.source({ namespace, service }) };
     return destinations.withSiblings(named.length > 0 ? named : await destinations.beyondNamed());
   }
 
-  async rankOthers(than: readonly ClusterId[]): Promise<Target[]> {
+  async rankOthers(than: readonly ClusterId[], active?: ClusterId): Promise<Target[]> {
     const destinations = this.#destinations as Destinations;
+    const mayFollow = this.#asked.rules.triesLastResorts && !this.#hasAnswer;
+    if (mayFollow && areLastResortsNext(this.#c.env, this, than, active)) return [];
     return destinations.withSiblings(await destinations.others(than));
   }
 
@@ -106,6 +123,8 @@ export class EdgeSource implements VisitSource {
     const destinations = this.#destinations as Destinations;
     metrics.count("edge_proxy_attempts_total", 1, { outcome: end.ending });
     if (end.isEjected) metrics.count("edge_proxy_ejections_total", 1, { reason: end.ending });
+    if (end.answer) this.#hasAnswer = !isOfCloudflare(end.answer);
+    if (this.#asked.rules.triesLastResorts && judgeLastResort(env, clusterId, end)) return;
     if (end.isDoubtful) env.reporter.unreachable(clusterId, hubId);
     if (end.ending !== "answered" || !end.answer || destinations.decision.active) return;
     learnPath(env, { destinations, clusterId, tookMs: end.tookMs, headers: end.answer.headers });
@@ -132,6 +151,11 @@ export class EdgeSource implements VisitSource {
       isVisit,
       country: cf?.country,
     });
+  }
+
+  #refuse(problem: Problem): Problem {
+    if (this.#asked.isVisit && problem.code === "no_eligible_cluster") requestChecks(this.#c.env, this.trail);
+    return problem;
   }
 
   /** A client that asks for a version which does not exist gets 503 too. That must not make a healthy service look broken. */
