@@ -1,0 +1,33 @@
+/** Holds the main promises to visitors, with one seed each. `npm run bench -- visitors` has all events and more seeds. */
+import { beforeAll, expect, test } from "vitest";
+import { measured } from "../../bill/rows.ts";
+import { missedAims } from "./aims.ts";
+import type { Result } from "./figures.ts";
+import { EVENTS, type EventName, type SettingName } from "./list.ts";
+import released from "./released.json" with { type: "json" };
+
+const CASES: readonly [string, EventName, SettingName, seed: number][] = [
+  ["a copy that answers 500 loses the visitors of quiet isolates", "answers-500", "quiet", 1],
+  ["a slow copy loses the visitors of quiet isolates", "slow", "quiet", 2],
+  ["a copy whose pages hang loses the visitors of a site", "pages-hang", "site", 3],
+  ["a copy that keeps freezing loses the visitors of a busy isolate", "freezes", "busy", 1],
+  ["few reads wait for a silent copy", "hangs", "quiet", 2],
+  ["visitors get their pages while all checks fail", "checks-fail", "quiet", 3],
+  ["the only copy serves again within 3 s of its restart", "only-restarts", "quiet", 1],
+  ["a repaired copy has its visitors back within a minute", "repaired", "quiet", 2],
+  ["long polls move no visitors, and cause no calls to hubs", "long-polls", "quiet", 3],
+  ["a page that fails at every copy moves nobody", "bad-page", "quiet", 1],
+  ["one visitor's errors move nobody", "bad-visitor", "quiet", 2],
+  ["an anonymous caller's errors move nobody", "anonymous", "quiet", 3],
+];
+
+let results: Result[];
+
+beforeAll(async () => {
+  const runs = CASES.map(([, event, setting, seed]) => ({ event, setting, seed, seconds: EVENTS[event].seconds }));
+  results = await measured<Result>("visitors/events/simulated.ts", runs, () => undefined, 1);
+});
+
+test.each(CASES.map(([title], at) => [title, at] as const))("%s", (_, at) => {
+  expect(missedAims([results[at] as Result], released)).toEqual([]);
+});
