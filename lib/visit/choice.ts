@@ -20,7 +20,6 @@ import { type HealthSource, healthOf } from "./source.ts";
 import { kindOf } from "./visit.ts";
 
 const MAX_PEERS_TRIED = 32;
-const SPREAD_OVER = 2;
 
 /** A service that is really down must neither delay every visitor nor use up the early calls of other services. */
 const WAIT_AGAIN_MS: DurationMs = 30_000;
@@ -185,19 +184,20 @@ export class VisitChoice implements Choice {
     const trial =
       isWanted &&
       (passed.find((each) => this.#tries(each)) ?? unranked.find((each) => isFine(each) || this.#tries(each)));
-    const lead = trial || (passed[0] && this.#cautionOf(passed[0])?.isOverloaded && this.#spread(all, isFine));
+    const lead = trial || (passed[0] && this.#cautionOf(passed[0])?.isOverloaded && this.#spread(all.slice(1)));
     if (lead) return [lead, ...open.filter((each) => !isSameEndpoint(each, lead))];
     return open.length > 0 || this.#hasAnswer ? open : found;
   }
 
-  /** The visitors of an overloaded endpoint go to the next two. If no endpoint has room, those with only trials share them. */
-  #spread(all: readonly Target[], isFine: (target: Target) => boolean): Target | undefined {
-    const hosts = [
-      all.filter(isFine).slice(0, SPREAD_OVER),
-      all.filter((each) => isDoubted(this.#cautionOf(each))),
-      all.slice(1),
-    ].find((each) => each.length > 0);
-    return hosts?.[Math.floor(this.#steadyDraw("spread") * hosts.length)];
+  /** The visitors whom an overloaded endpoint does not keep go to the next two, by their shares. */
+  #spread(others: readonly Target[]): Target | undefined {
+    const [kind, now] = [kindOf(this.#context.visit), Date.now()];
+    const hosts = others.filter((each) => !isDoubted(this.#cautionOf(each))).slice(0, 2);
+    const [first = 0, second = 0] = hosts.map((each) => {
+      const caution = this.#cautionOf(each);
+      return caution ? shareOf(caution, kind, now) : 1;
+    });
+    return hosts[this.#steadyDraw("spread") * (first + second) <= first ? 0 : 1];
   }
 
   #isInShare(target: Target, mayTry: boolean): boolean {

@@ -182,7 +182,8 @@ export class Sampling implements Observer {
     const isNews = state === "ejected" || (mayAlarm && state !== "failing" && this.#isAlarming(sample));
     const mayEndOutage =
       result === "served" && endpoints.cautioned.some((each) => each.failsAll && each.kinds.includes(sample.kind));
-    const isUrgent = isNews || mayEndOutage || endpoints.cautioned.some((each) => each.state === "suspect");
+    const isUrgent =
+      isNews || mayEndOutage || endpoints.cautioned.some((each) => each.state === "suspect" || each.isOverloaded);
     this.#health.sample(sample, isUrgent);
   }
 

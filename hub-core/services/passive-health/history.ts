@@ -8,6 +8,8 @@ export interface Judged extends Omit<Sample, keyof EndpointName | "isRepeat"> {
   readonly isBad: boolean;
   /** It is slow, but nothing is known about its kind. */
   readonly mayBePoll: boolean;
+  /** Its duration beyond the usual one. An error counts as a wait, because a full queue refuses requests. */
+  readonly extraMs: DurationMs;
   isLearned: boolean;
 }
 
@@ -18,6 +20,8 @@ const MAX_OF_VISITOR = 5;
 const MAX_KINDS = 32;
 /** The usual time may be that of a nearer endpoint. */
 const PROMPT = { requests: 3, factor: 1.25, wayMs: 150 };
+/** Requests that still wait have an unknown duration, so the median would be too low. */
+const QUEUE = { samples: 16, withinMs: 5_000, quantile: 0.7 };
 const LEAST_POLLS = 3;
 /** A growing queue must not become usual step by step. So the kept times lie apart, and count only after a while. */
 const TIMES = { kept: 16, apartMs: 2_000, atOnce: 4, countAfterMs: 10_000 };
@@ -44,6 +48,12 @@ export class History {
   /** The endpoint has served several requests promptly since this time. */
   get promptSince(): Millis {
     return this.#promptAt.length < PROMPT.requests ? -Infinity : Math.min(...this.#promptAt);
+  }
+
+  /** The wait of the latest requests beyond their usual time. Undefined if there are none. */
+  queueMs(now: Millis): DurationMs | undefined {
+    const latest = this.#recent.slice(-QUEUE.samples).filter(({ at, ms }) => now - at - ms < QUEUE.withinMs);
+    return latest.map(({ extraMs }) => extraMs).sort((a, b) => a - b)[Math.floor(latest.length * QUEUE.quantile)];
   }
 
   get hasBad(): boolean {
@@ -93,14 +103,31 @@ export class History {
     if (result === "served" && ms <= PROMPT.factor * (usualMs ?? 0) + PROMPT.wayMs)
       this.#promptAt = [...this.#promptAt, at].sort((a, b) => b - a).slice(0, PROMPT.requests);
     const mayBePoll = isSlow && !isBroken && !(isDocument && hangs(sample)) && usualMs === undefined;
-    this.#recent.push({ id, at, result, ms, visitor, page, kind, isDocument, isBad, mayBePoll, isLearned: false });
+    const extraMs = isBroken ? LATE_MS : Math.max(0, ms - (usualMs ?? ms));
+    this.#recent.push({
+      extraMs,
+      id,
+      at,
+      result,
+      ms,
+      visitor,
+      page,
+      kind,
+      isDocument,
+      isBad,
+      mayBePoll,
+      isLearned: false,
+    });
     const own = this.#recent.filter((known) => known.visitor === visitor);
     if (own.length > MAX_OF_VISITOR) this.#recent.splice(this.#recent.indexOf(own[0] as Judged), 1);
     if (this.#recent.length > MAX_RECENT) this.#recent.shift();
   }
 
-  /** A bad sample becomes usual only if a later request was served, so that the start of a fault does not. */
-  learn(): void {
+  /**
+   * A bad sample becomes usual only if a later request was served, so that the start of a fault does not. With
+   * `mayQueue`, the durations do not count, because they may contain a wait.
+   */
+  learn(mayQueue = false): void {
     const servedAt = this.#recent.reduce((latest, { at, isBad }) => (isBad ? latest : Math.max(latest, at)), 0);
     for (const sample of this.#recent) {
       if (sample.isLearned || sample.at > servedAt) continue;
@@ -108,8 +135,14 @@ export class History {
       const wasQuick = sample.isBad && !sample.mayBePoll && (this.usualMs(sample.kind) ?? 0) < WAITING_MARKS_MS[0];
       if (wasQuick && this.#mayBeLost(sample)) continue;
       if (!wasQuick || this.#recent.some(({ kind, at, isBad }) => kind === sample.kind && at >= sample.at && !isBad))
-        this.#learn(sample);
+        this.#learn(sample, mayQueue);
     }
+  }
+
+  /** The requests just before a fault may already have waited in its queue. */
+  forgetLatestTimes(now: Millis): void {
+    for (const times of this.#times.values())
+      times.splice(0, Infinity, ...times.filter(({ at }, index) => index === 0 || now - at >= TIMES.countAfterMs));
   }
 
   /** Takes all recent samples as usual. */
@@ -130,14 +163,14 @@ export class History {
     return this.#recent.filter((each) => each.page === sample.page && each.isBad).length < LEAST_POLLS;
   }
 
-  #learn(sample: Judged): void {
+  #learn(sample: Judged, mayQueue = false): void {
     if (sample.isLearned) return;
     sample.isLearned = true;
     const { past } = this;
     const weight = past.requests < MEMORY ? 1 : 1 - 1 / MEMORY;
     past.requests = past.requests * weight + 1;
     past.bad = past.bad * weight + Number(sample.isBad && !sample.mayBePoll);
-    if (sample.result === "failed" || sample.result === "cut") return;
+    if (sample.result === "failed" || sample.result === "cut" || mayQueue) return;
     // The request will take longer than it has waited so far.
     if (sample.result === "waiting" && sample.ms < WAITING_MARKS_MS[2]) return;
     this.#learnTime(sample);

@@ -23,8 +23,9 @@ import {
 } from "../traffic/samples.ts";
 import { type Diagnosis, detailOf, diagnose, diagnoseWrites } from "./diagnosis.ts";
 import { History, hangs, type Judged, WINDOW_MS } from "./history.ts";
+import { Overload } from "./overload.ts";
 import { MAX_KINDS_NAMED, MAX_VERDICTS, type Verdict } from "./records.ts";
-import { returnedAfter, Share, type Shares, trialsAfter } from "./share.ts";
+import { returnedAfter, rounded, Share, type Shares, trialsAfter } from "./share.ts";
 import { IDLE_MS, type SickEndpoint } from "./sick-endpoint.ts";
 import { medianOf, usualTimesOf } from "./usual-times.ts";
 
@@ -79,8 +80,8 @@ const PARTIAL_RECOVERY = { served: 20, orAfterMs: 60_000 };
 const REMEMBER_MS: DurationMs = 1_800_000;
 /** Further failures renew a verdict, because its hub may restart or get no samples, and would then end it. */
 const RENEW_MS: DurationMs = IDLE_MS / 3;
-/** A cut follows its cause within `noticedMs`. Moving visitors is of no use if no endpoint was prompt for `reliefMs`. */
-const OVERLOAD = { noticedMs: 1_500, reliefMs: 30_000, lastsMs: 60_000 };
+/** A cut follows its cause within `noticedMs`. An endpoint that fewer visitors have not made prompt in `reliefMs` is sick. */
+const OVERLOAD = { noticedMs: 1_500, reliefMs: 25_000 };
 const REVIEW_EVERY_MS: DurationMs = 1_000;
 const SUM_UP_EVERY_MS: DurationMs = 2_000;
 const MAX_WATCHED = 512;
@@ -93,8 +94,8 @@ export class PassiveHealth {
   readonly #suspects = new Map<string, Caution>();
   /** The watched endpoints that have lost visitors lately. Shares are neither stored nor gossiped either. */
   readonly #shares = new Map<string, Share>();
-  /** When each service has last shown an overload. */
-  readonly #overloadedAt = new BoundedMap<string, Millis>(MAX_WATCHED);
+  /** By service. */
+  readonly #overloads = new BoundedMap<string, Overload>(MAX_WATCHED);
   readonly #published = new Map<HubId, readonly Verdict[]>();
   /** The latest verdict on each endpoint. This hub's own may not be published yet. */
   readonly #latest = new Map<string, { readonly verdict: Verdict; readonly hubId: HubId }>();
@@ -143,12 +144,21 @@ export class PassiveHealth {
       else if (!all.has(key) && share.at(now, 0, 0).share < 1)
         unshared.push({ ...watched.name, state: "returning", changedAt: share.cutAt, kinds: [] });
     }
+    for (const overload of this.#overloads.values())
+      for (const [key, { share, since }] of overload.shares(now)) {
+        const name = this.#watched.get(key)?.name;
+        if (name && all.get(key)?.state !== "ejected")
+          unshared.push({
+            ...name,
+            state: "returning",
+            changedAt: since,
+            kinds: [],
+            share: rounded(share),
+            isOverloaded: true,
+          });
+      }
     for (const caution of byNamespace(unshared).slice(0, MAX_VERDICTS)) all.set(keyOf(caution), caution);
-    return Array.from(all, ([key, caution]) => ({
-      ...caution,
-      ...this.#sharesOf(key, caution, now),
-      ...(this.#isOverloaded(caution, now) && { isOverloaded: true }),
-    }));
+    return Array.from(all, ([key, caution]) => ({ ...this.#sharesOf(key, caution, now), ...caution }));
   }
 
   #sharesOf(key: string, { state, changedAt }: Caution, now: Millis): Shares | null {
@@ -173,6 +183,10 @@ export class PassiveHealth {
       const name = ofService[0] as Sample;
       const endpoints = this.#endpointsOf(name);
       const histories = [...endpoints.keys()].flatMap((key) => this.#watched.get(key)?.history ?? []);
+      if (endpoints.size === 0) continue;
+      const overload = this.#overloads.get(serviceOf(name)) ?? new Overload(now);
+      this.#overloads.renew(serviceOf(name), overload);
+      overload.count(ofService, now);
       const touched = new Set<Watched>();
       let watched: Watched | undefined;
       for (const sample of ofService) {
@@ -197,9 +211,19 @@ export class PassiveHealth {
         this.#judge(watched, endpoints, now);
         this.#followShare(watched, now);
       }
+      if (overload.isRecent(now)) overload.step(this.#queuesOf(endpoints, now), now);
     }
     if (current.length > 0) this.#usual.isCurrent = false;
     if (this.#watched.size > MAX_WATCHED) this.#evict(now);
+  }
+
+  #queuesOf(endpoints: Endpoints, now: Millis): Map<string, DurationMs> {
+    const queues = new Map<string, DurationMs>();
+    for (const key of endpoints.keys()) {
+      const ms = this.#shares.get(key)?.isCut ? undefined : this.#watched.get(key)?.history.queueMs(now);
+      if (ms !== undefined) queues.set(key, ms);
+    }
+    return queues;
   }
 
   #followShare(watched: Watched, now: Millis): void {
@@ -339,9 +363,18 @@ export class PassiveHealth {
     const found = peers && this.#diagnose(watched, peers, now);
     if (!found) {
       watched.doubtedSince = null;
-      if (!isFailing) for (const each of [history, writes]) each.learn();
+      const mayQueue =
+        this.#overloads.get(serviceOf(name))?.isRecent(now) ||
+        [...endpoints.keys()].some((each) => this.#shares.get(each)?.mayQueue(now));
+      if (!isFailing) for (const each of [history, writes]) each.learn(mayQueue);
       return;
     }
+    if (watched.doubtedSince === null) for (const each of [history, writes]) each.forgetLatestTimes(now);
+    if (!isFailing && this.#isOverloaded(watched, found, peers, now)) {
+      watched.doubtedSince = null;
+      return;
+    }
+    this.#overloads.get(serviceOf(name))?.exclude(key);
     const { run, bad } = found;
     // The first failure of a run may be an earlier one by chance.
     watched.doubtedSince ??= (bad[1] as Judged).at;
@@ -367,8 +400,7 @@ export class PassiveHealth {
       writes.acquit();
       return history.acquit();
     }
-    const isOverloaded = this.#noteOverload(watched, found, endpoints, now);
-    const isSuspect = (found.peers !== "alike" || isOverloaded) && peers.length > 0;
+    const isSuspect = found.peers !== "alike" && peers.length > 0;
     if (!isSuspect) watched.slowMs = medianOf(run.filter(({ result }) => result === "served").map(({ ms }) => ms));
     if ((isSuspect || this.#isSick(key)) && !servesAgain(found))
       this.#suspects.set(key, {
@@ -381,30 +413,24 @@ export class PassiveHealth {
   }
 
   /**
-   * Returns whether the service's endpoints fail from their load (PASSIVE-13). The sign is an endpoint that was prompt
-   * with the first visitors of an overloaded peer, and is now overloaded itself. If all are slow anyway, none is prompt.
+   * Whether the endpoint fails from its load (PASSIVE-13). One sign is a surge of samples. The other is an endpoint that
+   * was prompt with the first visitors of a slow peer, and then became slow itself. If all are slow anyway, none is prompt.
    */
-  #noteOverload({ name, history }: Watched, { run }: Diagnosis, endpoints: Endpoints, now: Millis): boolean {
-    if (!mayBeLoad(run)) return false;
-    const keys = [...endpoints.keys()];
+  #isOverloaded({ name, history }: Watched, { run }: Diagnosis, peers: readonly string[], now: Millis): boolean {
+    const overload = this.#overloads.get(serviceOf(name));
+    if (!overload || peers.length === 0 || !mayBeLoad(run) || now - history.promptSince > OVERLOAD.reliefMs)
+      return false;
     const hasPassedOn = (key: string): boolean => {
       const share = this.#shares.get(key);
-      return (
-        key !== keyOf(name) &&
-        share?.mayBeLoad === true &&
-        history.promptSince > share.cutAt - OVERLOAD.noticedMs &&
-        now - share.cutAt < OVERLOAD.lastsMs
-      );
+      return share?.mayQueue(now) === true && history.promptSince > share.cutAt - OVERLOAD.noticedMs;
     };
-    const hasRoom = (key: string): boolean =>
-      now - (this.#watched.get(key)?.history.promptSince ?? 0) < OVERLOAD.reliefMs;
-    if (!(this.#isOverloaded(name, now) ? keys.some(hasRoom) : keys.some(hasPassedOn))) return false;
-    this.#overloadedAt.renew(serviceOf(name), now);
+    const earlier = peers.filter(hasPassedOn);
+    if (!overload.isRecent(now) && !overload.isSurging && earlier.length === 0) return false;
+    for (const key of [keyOf(name), ...earlier]) {
+      overload.include(key, now);
+      for (const each of [this.#shares, this.#suspects]) each.delete(key);
+    }
     return true;
-  }
-
-  #isOverloaded(name: EndpointName, now: Millis): boolean {
-    return Math.abs(now - (this.#overloadedAt.get(serviceOf(name)) ?? -Infinity)) < OVERLOAD.lastsMs;
   }
 
   #diagnose({ history, writes }: Watched, peers: readonly string[], now: Millis): Diagnosis | null {

@@ -47,7 +47,7 @@ export class Share {
   #served = 0;
 
   follow({ isDoubted, isEjected, mayBeLoad, served }: Standing, now: Millis): void {
-    if (isDoubted && served === 0 && this.#restoredAt !== null) {
+    if (isDoubted && this.#restoredAt !== null) {
       this.mayBeLoad = mayBeLoad;
       const isCautious = mayBeLoad || now - this.#cutAt < RELAPSE_MS;
       this.#level = isCautious ? Math.min(CAUTIOUS.most, CAUTIOUS.ofFormer * this.#restored(now)) : 1;
@@ -64,6 +64,11 @@ export class Share {
   /** True once it has all its visitors again, and a further failure would be no relapse. */
   isOver(now: Millis): boolean {
     return this.#restoredAt !== null && Math.abs(now - this.#cutAt) >= RELAPSE_MS && this.#restored(now) === 1;
+  }
+
+  /** True while the endpoint may be overloaded again, or its peers by its visitors. */
+  mayQueue(now: Millis): boolean {
+    return this.mayBeLoad && Math.abs(now - this.#cutAt) < CAUTIOUS.overMs;
   }
 
   /** True while it has only trials. */
@@ -105,6 +110,6 @@ export function returnedAfter(ms: DurationMs): number {
   return rounded(Math.min(1, FIRST_AFTER_EJECTION + ((1 - FIRST_AFTER_EJECTION) * Math.abs(ms)) / RETURN_MS));
 }
 
-function rounded(share: number): number {
+export function rounded(share: number): number {
   return Math.round(1_000 * share) / 1_000;
 }
