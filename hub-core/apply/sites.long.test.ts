@@ -306,6 +306,7 @@ describe("secrets", () => {
       { ca: "PEM" },
       { affinity_cookie: { partitioned: true } },
       { cache: false },
+      { last_resorts: false },
     ];
     const codesBeside = (protocolVersion: number) => {
       world.kill("l-west");
