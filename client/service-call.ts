@@ -21,6 +21,8 @@ export interface ServiceMethods {
 /** These describe the visitor's connection, or are this client's to set. */
 const NOT_FORWARDED =
   /^(?:host|connection|keep-alive|transfer-encoding|expect|x-mpreg-(?:authorization|origin|position|client-address))$/;
+/** These stay even if the visitor's `Connection` names them. */
+const READ_BY_EDGE = /^(?:upgrade|content-length|cf-connecting-ip)$/;
 /** As in the Fetch standard. */
 const MAX_REDIRECTS = 20;
 
@@ -34,10 +36,13 @@ export function serviceFetch(edges: Failover): ServiceMethods["fetch"] {
     if (!isRequest(target)) throw new TypeError("the second argument of fetch must be a path or a Request");
     if (Object.keys(given).some((name) => name !== "headers" && name !== "signal"))
       throw new TypeError("after a Request, fetch takes only headers and signal: pass new Request(request, options)");
-    const { pathname, search } = new URL(target.url);
+    // Unlike `search`, this keeps a lone question mark.
+    const path = new URL(target.url).href.replace(/^.*?\/\/[^/]*|#.*/g, "");
+    // In a Worker, only a copy of the whole keeps the bytes of a value that is not UTF-8.
+    const headers = new Headers(target.headers);
     // With this program's rights, a visitor could otherwise choose a namespace or a version.
-    const headers = new Headers([...target.headers].filter(([name]) => !name.startsWith("x-mpreg-")));
-    return forward(edges, proxyPath(service, pathname + search), target, headers, "manual", given as RequestInit);
+    for (const name of [...headers.keys()]) if (name.startsWith("x-mpreg-")) headers.delete(name);
+    return forward(edges, proxyPath(service, path), target, headers, "manual", given as RequestInit);
   };
   return (service, target, init) => send(service, target, init).then(changeable);
 }
@@ -50,7 +55,9 @@ async function forward(
   redirect: Request["redirect"],
   added: RequestInit = {},
 ): Promise<Response> {
-  for (const name of [...headers.keys()]) if (NOT_FORWARDED.test(name)) headers.delete(name);
+  const ofConnection = (headers.get("connection") ?? "").toLowerCase().split(/\s*,\s*/);
+  for (const name of [...headers.keys()])
+    if (NOT_FORWARDED.test(name) || (ofConnection.includes(name) && !READ_BY_EDGE.test(name))) headers.delete(name);
   const position = positionOf(request);
   if (position) headers.set("x-mpreg-position", `${position.lat},${position.lon}`);
   // Only in a Worker can a visitor not forge this header. Cloudflare replaces it on the way to an edge's URL.
@@ -142,6 +149,7 @@ async function callService(
 
 /** An edge can read headers only as UTF-8, but outside a Worker `fetch` sends one byte for each character. */
 function inUtf8(headers: RequestInit["headers"] = {}): Headers {
+  if (IS_WORKER) return new Headers(headers);
   const pairs = (Symbol.iterator in headers ? [...(headers as Headers)] : Object.entries(headers)) as [
     string,
     string,
@@ -150,7 +158,7 @@ function inUtf8(headers: RequestInit["headers"] = {}): Headers {
     pairs.map(([name, value]): [string, string] => {
       try {
         // Throws unless the value is ASCII, or the caller has encoded it.
-        if (!IS_WORKER && /^x-mpreg-/i.test(name)) decodeURIComponent(escape(value));
+        if (/^x-mpreg-/i.test(name)) decodeURIComponent(escape(value));
         return [name, value];
       } catch {
         return [name, unescape(encodeURIComponent(value))];
