@@ -12,7 +12,10 @@ interface WithReader {
 }
 
 /** Returns the `Location` header, with any non-UTF-8 bytes percent-encoded. */
-export async function locationOf({ headers, url }: Response, context: object): Promise<string | null> {
+export async function locationOf(
+  { headers, url }: Pick<Response, "headers" | "url">,
+  context: object,
+): Promise<string | null> {
   const location = headers.get("location");
   const reader = (context as WithReader).exports?.RedirectReader;
   if (location === null || !hasLostBytes(location) || !reader) return location;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { answerEdit } from "./messages.ts";
-import { SITE_RULES } from "./rules.ts";
+import { FETCH_RULES, SITE_RULES } from "./rules.ts";
 import type { Visit } from "./visit.ts";
 
 const VISIT = { scheme: "https", authority: "shop.example:8443", host: "shop.example" } as Visit;
@@ -49,4 +49,17 @@ test.each([
   const answer = new Response(null, { status: 302, headers: { location } });
   const changes = { endpoint: "http://10.0.0.5:3000", prefix: "", cookie: null };
   expect(visitorAnswer(answer, visit, changes).headers.get("location")).toBe(expected);
+});
+
+test.each([
+  ["http://a.example", "https://a.example/cart?step=2", "https://shop.example/cart?step=2"],
+  ["http://a.example", "https://A.example:443/login", "https://shop.example/login"],
+  ["https://a.example", "https://a.example:443/cart?step=2#top", "https://shop.example/cart?step=2#top"],
+  ["https://a.example", "https://a.example/login", "http://shop.example/login"],
+  ["http://a.example:8080", "https://a.example:443/cart", "https://a.example:443/cart"],
+])("over http, a redirect from %s to %s arrives as %s", (endpoint, location, expected) => {
+  const visit = { ...VISIT, scheme: "http", authority: "shop.example", path: "/cart", search: "?step=2" };
+  const mapping = { visit, service: { prefix: "" }, endpoint, sent: new Headers(), answer: { status: 301 } };
+  for (const { redirects } of [SITE_RULES, FETCH_RULES])
+    expect(redirects(location, mapping) ?? location).toBe(expected);
 });

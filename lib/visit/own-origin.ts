@@ -30,7 +30,8 @@ export function redirectToRoot(given: string, { endpoint, visit }: Mapping): str
 /** An application may combine the scheme in `x-forwarded-proto` with the default port of its own connection. */
 function withoutUsualPort(given: string, endpoint: string, { authority }: Visit): string {
   const { host, origin } = endpointOf(endpoint);
-  const [whole = "", scheme, name = "", port] = /^(https?:\/\/)([^/?#]+):(80|443)(?=$|[/?#])/.exec(given) ?? [];
+  const [whole = "", scheme, name = "", port] =
+    /^(https?:\/\/)([^/?#]+):(80|443)(?=$|[/?#])/.exec(given.toLowerCase()) ?? [];
   const isUsual = name === authority ? port === "80" : name === host && (port === "80" || origin.endsWith(host));
   return isUsual && !hasLostBytes(given) ? scheme + name + given.slice(whole.length) : given;
 }

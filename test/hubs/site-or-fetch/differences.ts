@@ -98,7 +98,7 @@ export const DIFFERENCES: readonly { readonly reason: string; readonly rows: rea
   {
     reason:
       "Only a region's script has the entrypoint that can read a Location which is not UTF-8. A site leaves it as it is.",
-    rows: [{ exchange: /café$/, field: "visitor's location", fetch: /:\/\/plain\.shop\.example\/caf%E9$/ }],
+    rows: [{ exchange: /café(, again)?$/, field: "visitor's location", fetch: /\.shop\.example\/caf%E9$/ }],
   },
   {
     reason: "Anybody may call /proxy, so a service's request_headers need public: true.",

@@ -1,7 +1,8 @@
 /** The requests of visitors, and the answers of the copies. */
 import { createHash } from "node:crypto";
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
-import { brotliCompressSync, gunzipSync, gzipSync } from "node:zlib";
+import { PassThrough } from "node:stream";
+import { brotliCompressSync, constants, createGzip, gunzipSync, gzipSync } from "node:zlib";
 import type { Kind, Lab, Received } from "./lab.ts";
 import { type Asked, ECHOED_FRAME } from "./visitor.ts";
 
@@ -226,16 +227,24 @@ function body(bytes: Buffer, headers: OutgoingHttpHeaders, hasLength: boolean, s
   return { kind: "bodies", headers: { "accept-encoding": "gzip, br" }, status, answer, arrives: bytes };
 }
 
-function eventStream(): Exchange {
-  let begin = (): void => undefined;
+/** The stream ends only after the visitor has got its first event. */
+function eventStream(isCompressed: boolean): Exchange {
+  // The runtime compresses an event stream again when a Worker makes a new response from it.
+  const decode = (bytes: Buffer): Buffer =>
+    isCompressed ? gunzipSync(bytes, { finishFlush: constants.Z_SYNC_FLUSH }) : bytes;
+  let end = (): unknown => undefined;
   return {
-    kind: "bodies",
+    kind: "others",
+    headers: { "accept-encoding": "gzip" },
     arrives: Buffer.from("data: 1\n\ndata: 2\n\n"),
-    onFirstBytes: () => begin(),
+    decode,
+    onBytes: (bytes) => String(decode(bytes)) === "data: 1\n\n" && end(),
     answer(response) {
-      // The stream ends only after the visitor has got its first event.
-      begin = () => void response.end("data: 2\n\n");
-      response.writeHead(200, { "content-type": "text/event-stream" }).write("data: 1\n\n");
+      response.writeHead(200, { "content-type": "text/event-stream", ...(isCompressed && GZIP) });
+      const events = isCompressed ? createGzip({ flush: constants.Z_SYNC_FLUSH }) : new PassThrough();
+      end = () => events.writableEnded || events.end("data: 2\n\n");
+      events.pipe(response);
+      events.write("data: 1\n\n");
     },
   };
 }
@@ -273,14 +282,9 @@ const BODIES: Exchanges = {
     `of ${status} in gzip`,
     { ...body(gzipSync(TEXT), GZIP, status === 404, status), kind: "others" },
   ]),
-  "of an event stream in gzip": {
-    ...body(gzipSync(TEXT), { ...GZIP, "content-type": "text/event-stream" }, false),
-    kind: "others",
-    arrives: TEXT,
-    // The runtime compresses an event stream again when a Worker makes a new response from it.
-    decode: gunzipSync,
-  },
-  "of an event stream": eventStream(),
+  "of a redirect to café": { ...body(TEXT, { location: "../café" }, true, 302), kind: "others", path: "/a/b" },
+  "of an event stream": eventStream(false),
+  "of an event stream in gzip": eventStream(true),
   "of a WebSocket": {
     kind: "bodies",
     status: 101,

@@ -133,7 +133,7 @@ export class Lab {
         const endpoints = [{ url: this.origins[copy] + base }];
         return { id: `${name}-${copy}`, coordinates: HERE, endpoints, check, priority: areEqual ? 0 : at };
       });
-      return { name, clusters, ...rules };
+      return { ...rules, name, clusters };
     });
   }
 

@@ -8,8 +8,8 @@ export interface Asked {
   readonly headers?: OutgoingHttpHeaders;
   /** A list is sent in chunks, without a length. */
   readonly body?: string | Buffer | readonly (string | Buffer)[];
-  /** Is called with the first bytes of the response's body. */
-  readonly onFirstBytes?: () => void;
+  /** Is called with each part of the response's body, and gets all bytes so far. */
+  readonly onBytes?: (bytes: Buffer) => void;
 }
 
 export interface Got {
@@ -23,7 +23,7 @@ export interface Got {
 const FRAME = Buffer.from([0x82, 0x83, 0, 0, 0, 0, 0xff, 0, 7]);
 export const ECHOED_FRAME = Buffer.from([0x82, 3, 0xff, 0, 7]);
 
-export function visit(port: number, url: string, { method, headers, body, onFirstBytes }: Asked): Promise<Got> {
+export function visit(port: number, url: string, { method, headers, body, onBytes }: Asked): Promise<Got> {
   const length = Array.isArray(body)
     ? { "transfer-encoding": "chunked" }
     : body !== undefined && { "content-length": Buffer.byteLength(body as string) };
@@ -31,7 +31,7 @@ export function visit(port: number, url: string, { method, headers, body, onFirs
   return new Promise((resolve, reject) => {
     const sent = request({ host: "127.0.0.1", port, path: url, ...options }, (response) => {
       const parts: Buffer[] = [];
-      response.on("data", (part) => parts.push(part) === 1 && onFirstBytes?.()).on("error", () => undefined);
+      response.on("data", (part) => parts.push(part) && onBytes?.(Buffer.concat(parts))).on("error", () => undefined);
       response.on("close", () => resolve({ response, body: Buffer.concat(parts), isWhole: response.complete }));
     });
     sent.on("error", reject).on("upgrade", (response: IncomingMessage, socket: Duplex) => {

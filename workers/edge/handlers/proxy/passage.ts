@@ -9,7 +9,7 @@ import { locationOf } from "../../../../lib/proxy/header-bytes.ts";
 import { withCheckedLength } from "../../../../lib/proxy/payload.ts";
 import type { RequestedPath } from "../../../../lib/proxy/requested-path.ts";
 import { Trail } from "../../../../lib/proxy/trail.ts";
-import { hasOwnToken, isWebSocket, peerOf } from "../../../../lib/proxy/upstream-request.ts";
+import { hasOwnToken, isWebSocket, peerOf, upstreamUrl } from "../../../../lib/proxy/upstream-request.ts";
 import { acceptsHtml, Page, plainPage } from "../../../../lib/visit/pages.ts";
 import { attemptsOf, marked, type ProblemAnswer } from "../../../../lib/visit/problems.ts";
 import { type Door, ProxiedVisit } from "../../../../lib/visit/proxied-visit.ts";
@@ -130,7 +130,9 @@ function questionFor(
 }
 
 async function hasNoPublicCopy(env: EdgeBindings, { trail, health }: EdgeSource): Promise<boolean> {
-  const [cluster] = (await env.mirrored(trail.service))?.mirror.clustersOffering(trail.service) ?? [];
+  if (!env.sync.held?.mirror.covers(trail.service)) await env.mirrored(trail.service);
+  // `health` keeps state for each name, so it is asked only about a service that exists.
+  const [cluster] = env.sync.held?.mirror.clustersOffering(trail.service) ?? [];
   return cluster !== undefined && health?.endpoints.arePrivate === true;
 }
 
@@ -187,7 +189,8 @@ function doorOf(
         provesAlways: (env.binding !== undefined || rules.provesEveryWrite) && !isSafe(method),
       });
     },
-    locationOf: (answer) => locationOf(answer, ctx),
+    // A response that the transport follows has lost its URL.
+    locationOf: ({ headers, url }, target) => locationOf({ headers, url: url || upstreamUrl(target.url, path) }, ctx),
     respond(answer, edit) {
       const ours = new Response(answer.body, answer);
       edit?.(ours.headers);

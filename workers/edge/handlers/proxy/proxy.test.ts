@@ -270,6 +270,7 @@ test.each([
   ["location", "http://a.example:81/base", "https://shop.example/"],
   ["location", "https://shop.example:81/base/x", "https://shop.example/x"],
   ["location", "/base//other.example", "https://shop.example//other.example"],
+  ["location", "http://shop.example/base/x", "https://shop.example/x"],
   ["location", "/basement", "/basement"],
   ["location", "../next", "../next"],
   ["location", "https://other.example/base/x", "https://other.example/base/x"],
