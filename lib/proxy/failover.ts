@@ -58,7 +58,7 @@ export interface Choice extends Ranking, Circumstances {
   readonly isLastResort?: boolean;
   /** The namespace whose own retry budget pays. */
   readonly budgetOf?: string | undefined;
-  /** True if the first endpoint gets the request only as a test, so that its error is not the visitor's. */
+  /** True if the first endpoint gets a read only as a test, so that the next one repeats it after any error. */
   readonly isTrial?: boolean;
   /** Without it, a read is hedged after a fixed time, and the first response wins. */
   readonly hedging?: Hedging | undefined;
@@ -69,8 +69,8 @@ export interface Choice extends Ranking, Circumstances {
 export type Waiting = Pick<Attempt<Answer>, "target" | "key" | "askedAt" | "isTrial">;
 
 export interface Hedging {
-  /** The time until `isDue` is asked next. Null leaves it to the fixed time. A `hedgeAfter` of the limits replaces both. */
-  patienceMs(slow: Waiting, waitedMs: DurationMs): DurationMs | null;
+  /** The time until `isDue` is asked next. A `hedgeAfter` of the limits replaces it. */
+  patienceMs(slow: Waiting, waitedMs: DurationMs): DurationMs;
   isDue(slow: Waiting, waitedMs: DurationMs): boolean;
   /** Whether the client should keep waiting for `open`, although its hedge has got this response. */
   outranks(open: Waiting, answer: Answer): boolean;
@@ -144,7 +144,7 @@ export async function firstAnswer<A extends Answer>(
     const attempt = new Attempt(target, send, now(), transport.control?.());
     const trialMs = outliers.asked(attempt.key, attempt.askedAt, choice.visitor);
     attempt.isTrial = trialMs !== null;
-    if (trialMs !== null && (hedging?.patienceMs(attempt, 0) ?? null) === null) hedgeAfterMs = trialMs;
+    if (trialMs !== null && !hedging) hedgeAfterMs = trialMs;
     const isGuest = spilledFrom !== undefined && asked.length === 1;
     const ticket = queues?.sent(target, choice.spillable?.page ?? "", isGuest, attempt.askedAt);
     void attempt.ended.then((ended) => {
@@ -213,9 +213,9 @@ export async function firstAnswer<A extends Answer>(
         if (held) continue;
       }
       if (mayRepeat(method, ended.ending) && ended.ending !== "timeout") release();
-      const isTrial = mayTry && choice.isTrial === true && asked.length === 1;
+      const isTrial = choice.isTrial === true && asked.length === 1;
       if (ended.ending === "unsent") unsent += 1;
-      if (call.isAnsweredOnce && answer && !isOfCloudflare(answer)) isAnswered = true;
+      if (call.isAnsweredOnce && !isTrial && answer && !isOfCloudflare(answer)) isAnswered = true;
       const next = decide(DECISIONS.retry, {
         ending: ended.ending,
         isRepeatable:

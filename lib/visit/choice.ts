@@ -55,8 +55,8 @@ export class VisitChoice implements Choice {
   /** An application's own 503 is worth more than the failure of a cluster that is probably down. */
   #hasAnswer = false;
   #mayBeReplaced: boolean;
-  /** The request's draws for the shares of endpoints. They stay the same in each ranking. */
-  #draws: Map<string, number> | undefined;
+  /** Whether the request is within the share of each endpoint. That stays the same in each ranking. */
+  #admitted: Map<string, boolean> | undefined;
 
   /** `session` is null if the service has no affinity. */
   constructor(context: VisitContext, call: Sent, ranked: Target[], session: VisitorSession | null, active?: ClusterId) {
@@ -87,7 +87,8 @@ export class VisitChoice implements Choice {
       : (kept ? doubt?.failsAll : doubt?.state === "failing" || isDoubted(doubt))
         ? "doubted"
         : null;
-    this.isTrial = !lead && isDoubted(doubt) && open.some((other) => !isDoubted(this.#cautionOf(other)));
+    this.isTrial =
+      !lead && this.#isRepeatable && isDoubted(doubt) && open.some((other) => !isDoubted(this.#cautionOf(other)));
     this.named = lead ? [lead, ...open.filter((each) => !isSameEndpoint(each, lead))] : open;
     this.keepsFirst = kept
       ? decide(DECISIONS.keepEjected, { holdsSession: true, isRefusing: this.#isRefusing() })
@@ -181,6 +182,8 @@ export class VisitChoice implements Choice {
     const all = [...found, ...more.filter(({ cluster_id }) => !health.isStopped(cluster_id))];
     const open = [...all.filter(isFine), ...all.filter((each) => !isFine(each) && !this.#isEjected(each))];
     const passed = all.slice(0, Math.max(1, all.findIndex(isFine))).filter((each) => !isFine(each));
+    if (isWanted && passed[0] && health.endpoints.isTelling(kindOf(this.#context.visit)))
+      health.sampler.notePassed(passed[0], Date.now());
     const trial =
       isWanted &&
       (passed.find((each) => this.#tries(each)) ?? unranked.find((each) => isFine(each) || this.#tries(each)));
@@ -197,44 +200,42 @@ export class VisitChoice implements Choice {
       const caution = this.#cautionOf(each);
       return caution ? shareOf(caution, kind, now) : 1;
     });
-    return hosts[this.#steadyDraw("spread") * (first + second) <= first ? 0 : 1];
+    return hosts[(this.#steadyDraw("spread") ?? Math.random()) * (first + second) <= first ? 0 : 1];
   }
 
   #isInShare(target: Target, mayTry: boolean): boolean {
     const caution = this.#cautionOf(target);
     if (!caution) return true;
     if (isDoubted(caution) && !mayTry) return false;
-    return this.#drawFor(caution) < shareOf(caution, kindOf(this.#context.visit), Date.now());
+    const share = shareOf(caution, kindOf(this.#context.visit), Date.now());
+    // Trials must not always hit the same visitors.
+    const draw = isDoubted(caution) ? null : this.#steadyDraw(caution.url);
+    if (draw !== null) return draw < share;
+    const key = keyOf(target);
+    this.#admitted ??= new Map();
+    if (!this.#admitted.has(key)) this.#admitted.set(key, this.#health.sampler.admits(key, share));
+    return this.#admitted.get(key) === true;
+  }
+
+  get #isRepeatable(): boolean {
+    const { visit, rules } = this.#context;
+    const { isAnsweredOnce, isUpgrade } = this.#call;
+    return isSafe(visit.method) && !isUpgrade && (!isAnsweredOnce || rules.hedgesSignedIn);
   }
 
   /** Whether a read tests an endpoint that it would avoid. A peer repeats it if that goes wrong. */
   #tries(target: Target): boolean {
     const { visit } = this.#context;
-    const { isAnsweredOnce, isUpgrade } = this.#call;
     const { endpoints, sampler } = this.#health;
     const caution = this.#cautionOf(target);
-    if (!caution || isAnsweredOnce || isUpgrade || !isSafe(visit.method) || endpoints.isSlowByNature(kindOf(visit)))
-      return false;
-    return this.#drawFor(caution) < trialsOf(caution) && sampler.takesTrial(target, Date.now());
+    if (!caution || !this.#isRepeatable || endpoints.isSlowByNature(kindOf(visit))) return false;
+    return sampler.admits(`trial ${keyOf(target)}`, trialsOf(caution)) && sampler.takesTrial(target, Date.now());
   }
 
-  /** Trials must not always hit the same visitors. */
-  #drawFor(caution: Cautioned): number {
-    return isDoubted(caution) ? this.#draw(caution.url) : this.#steadyDraw(caution.url);
-  }
-
-  /** A visitor who may have a session gets the same number with each request. */
-  #steadyDraw(subject: string): number {
-    if (!this.#session && !this.#call.isAnsweredOnce) return this.#draw(subject);
-    return hash32(`${stickyKeyOf(this.#context.visit)} ${subject}`) / 2 ** 32;
-  }
-
-  #draw(subject: string): number {
-    this.#draws ??= new Map();
-    // The sampler's draws follow each other evenly, so only one of them is independent.
-    if (!this.#draws.has(subject))
-      this.#draws.set(subject, this.#draws.size === 0 ? this.#health.sampler.draw() : Math.random());
-    return this.#draws.get(subject) as number;
+  /** A visitor who may have a session gets the same number between 0 and 1 with each request. Others get null. */
+  #steadyDraw(subject: string): number | null {
+    const mayHaveSession = this.#session !== null || this.#call.isAnsweredOnce;
+    return mayHaveSession ? hash32(`${stickyKeyOf(this.#context.visit)} ${subject}`) / 2 ** 32 : null;
   }
 
   #orLastResorts(found: Target[]): Target[] {

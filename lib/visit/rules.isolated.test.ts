@@ -299,12 +299,12 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
     "ab",
     "a",
   ],
-  signedInSilenceMs: [
+  hedgesSignedIn: [
     async (rules) => {
       const scene = { ...SILENT, headers: { cookie: "session=1" }, atA: () => after(4_000) };
       return (await waited(carry(rules, scene))).tried;
     },
-    "ab",
+    "a",
     "a",
     "ab",
     "a",

@@ -4,7 +4,6 @@
  * a script contains only the code that its columns name.
  */
 
-import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { Outcome } from "../proxy/failover.ts";
 import type { Upload } from "../proxy/payload.ts";
 import type { PassageRules } from "../proxy/pipeline.ts";
@@ -65,8 +64,8 @@ export interface VisitRules<E = unknown> extends PassageRules {
   readonly sampling: typeof Sampling | null;
   /** A slow read is `hedged` after the limits' delay, or `checked` as `SlowRead` describes. */
   readonly slowRead: "checked" | "hedged";
-  /** The least wait before a checked read with credentials is hedged at a silent endpoint. */
-  readonly signedInSilenceMs: DurationMs;
+  /** Whether a checked read with credentials or an affinity cookie leaves a silent endpoint before a hub has confirmed that. */
+  readonly hedgesSignedIn: boolean;
   /** Whether a self-hosted edge tests the connection before every write, so that writes fail over as on Cloudflare. */
   readonly provesEveryWrite: boolean;
   /** Whether an isolate tells one failing page from a failing endpoint. */
@@ -108,7 +107,7 @@ export const SITE_RULES: VisitRules<Page> = {
   takesCautions: true,
   sampling: Sampling,
   slowRead: "checked",
-  signedInSilenceMs: 3_000,
+  hedgesSignedIn: false,
   provesEveryWrite: false,
   tellsPagesApart: true,
   resendsReads: true,
@@ -143,7 +142,7 @@ export const FETCH_RULES: VisitRules<ProblemAnswer> = {
   takesCautions: true,
   sampling: Sampling,
   slowRead: "checked",
-  signedInSilenceMs: Infinity,
+  hedgesSignedIn: false,
   provesEveryWrite: true,
   tellsPagesApart: true,
   resendsReads: false,
@@ -172,7 +171,7 @@ export const PROTECTED_RULES: VisitRules<ProblemAnswer | Page> = /* @__PURE__ */
   affinity: "cookie",
   spreadsByAddress: true,
   triesLastResorts: true,
-  signedInSilenceMs: 0,
+  hedgesSignedIn: true,
   resendsReads: true,
 
   errors: pageOrProblem,
@@ -197,7 +196,7 @@ export const PROXY_RULES: VisitRules<ProblemAnswer> = {
   takesCautions: false,
   sampling: null,
   slowRead: "hedged",
-  signedInSilenceMs: Infinity,
+  hedgesSignedIn: false,
   provesEveryWrite: false,
   tellsPagesApart: false,
   resendsReads: false,

@@ -14,8 +14,6 @@ const SAME_VISITOR_MS: DurationMs = 500;
 const TRIALS = { perSecond: () => 1, burstMs: 2_000 };
 /** How long and how often an endpoint is passed over before a visitor who would get an error anyway tries it. */
 const TURN = { afterMs: 2_000, passed: 3 };
-/** Its multiples spread evenly between 0 and 1, so that few draws already match a share. */
-const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 /** A kind of request that has been slow for this long is probably a long poll, and causes no more calls to the hubs. */
 const ALARMING_MS: DurationMs = 45_000;
 const FORGET_SLOW_MS: DurationMs = 600_000;
@@ -33,7 +31,7 @@ export class Sampler {
   readonly #passed = new BoundedMap<string, Passed>(MAX_ENTRIES);
   readonly #slow = new BoundedMap<number, { readonly since: Millis; readonly lastAt: Millis }>(MAX_ENTRIES);
   #last = { cluster: "", visitor: "", at: 0 };
-  #draw: number | undefined;
+  readonly #credits = new BoundedMap<string, number>(MAX_ENTRIES);
 
   takes(cluster: ClusterId, visitor: string, now: Millis): boolean {
     const last = this.#last;
@@ -43,10 +41,14 @@ export class Sampler {
     return true;
   }
 
-  /** Returns a number between 0 and 1, which a request compares with a share. */
-  draw(): number {
-    this.#draw = ((this.#draw ?? Math.random()) + GOLDEN_RATIO) % 1;
-    return this.#draw;
+  /**
+   * Whether the request is among this share of the requests. A busy isolate lets them pass at even intervals. The start is
+   * random, so that the share also holds for many isolates that see one request each.
+   */
+  admits(subject: string, share: number): boolean {
+    const credit = (this.#credits.get(subject) ?? Math.random()) + Math.min(1, share);
+    this.#credits.renew(subject, credit % 1);
+    return credit >= 1;
   }
 
   takesTrial(target: Target, now: Millis): boolean {
@@ -59,6 +61,12 @@ export class Sampler {
     const isDue = hasServed || (times >= TURN.passed && now - since >= TURN.afterMs);
     this.#passed.set(keyOf(target), isDue ? { since: now } : { since, times: times + 1 });
     return isDue;
+  }
+
+  /** A new visitor has gone elsewhere, which brings the endpoint's turn closer. */
+  notePassed(target: Target, now: Millis): void {
+    const { since = now, times = 0, hasServed = false } = this.#passed.get(keyOf(target)) ?? {};
+    this.#passed.set(keyOf(target), { since, times: times + 1, hasServed });
   }
 
   /** Postpones the turn that would show no more than this request. */

@@ -56,13 +56,12 @@ export class SlowRead implements Hedging {
     this.#choice = choice;
   }
 
-  patienceMs(slow: Waiting, waitedMs: DurationMs): DurationMs | null {
-    if (this.#read.isAnsweredOnce && this.#context.rules.signedInSilenceMs === Infinity) return null;
+  patienceMs(slow: Waiting, waitedMs: DurationMs): DurationMs {
     const probe = this.#probed?.slow === slow && this.#isUnanswered ? this.#probed : null;
     const marks = [
       this.#firstProbeMs,
       probe ? probe.sentAt - slow.askedAt + this.#probeMs(slow.target) : 0,
-      this.#leastSilenceMs(slow.target),
+      this.#choice.holdsSession(slow.target) ? SESSION_SILENCE_MS : 0,
       RECONSIDER_MS * (1 + Math.floor(waitedMs / RECONSIDER_MS)),
       this.#context.service.limits.timeoutMs / 2,
     ];
@@ -70,21 +69,26 @@ export class SlowRead implements Hedging {
   }
 
   isDue(slow: Waiting, waitedMs: DurationMs): boolean {
-    const { service, source } = this.#context;
+    const { service, rules, source } = this.#context;
     const { target } = slow;
+    const holdsSession = this.#choice.holdsSession(target);
     const health = healthOf(source);
     // A session stays with an endpoint that only this isolate has ejected.
-    const isTrial =
-      (slow.isTrial && !this.#choice.holdsSession(target)) ||
-      (this.#choice.isTrial && target === this.#choice.named[0]);
+    const isTrial = (slow.isTrial && !holdsSession) || (this.#choice.isTrial && target === this.#choice.named[0]);
     // The probe of an overloaded endpoint waits in its queue.
-    const mayProbe = !health.endpoints.cautioned.some(({ isOverloaded }) => isOverloaded);
-    const isSilent = waitedMs >= this.#firstProbeMs && (isTrial || (mayProbe && this.#isSilent(slow, waitedMs)));
+    const mayProbe =
+      this.#read.transport.probe &&
+      (rules.hedgesSignedIn || !holdsSession) &&
+      !health.endpoints.cautioned.some(({ isOverloaded }) => isOverloaded);
+    const isSilent =
+      waitedMs >= this.#firstProbeMs && (isTrial || (mayProbe === true && this.#isSilent(slow, waitedMs)));
     if (waitedMs >= RECONSIDER_MS && (isSilent || !this.#isSlowByNature)) health.keepFresh();
-    const mayBeDown = this.#read.transport.probe ? isSilent && !isTrial : !this.#hasResponded(slow);
+    const mayBeDown = mayProbe ? isSilent && !isTrial : !this.#hasResponded(slow) && !this.#isSlowByNature;
     if (mayBeDown && waitedMs >= RECONSIDER_MS && waitedMs < 2 * RECONSIDER_MS) health.reportUnreachable(target);
     return decide(DECISIONS.hedgeVisitor, {
-      isSilent: isSilent && waitedMs >= this.#leastSilenceMs(target),
+      isSilent: isSilent && (!holdsSession || waitedMs >= SESSION_SILENCE_MS),
+      isSignedIn: this.#read.isAnsweredOnce === true,
+      hedgesSignedIn: rules.hedgesSignedIn,
       isCutOff: health.isCutOff,
       isOverdue: waitedMs >= service.limits.timeoutMs / 2,
       isKept: this.#choice.isKept(target),
@@ -102,7 +106,6 @@ export class SlowRead implements Hedging {
 
   /** Probes again whenever the wait has grown fourfold, because an endpoint may also stop during a long poll. */
   #isSilent(slow: Waiting, waitedMs: DurationMs): boolean {
-    if (!this.#read.transport.probe) return false;
     if (this.#probed?.slow !== slow || (!this.#isUnanswered && waitedMs >= 4 * this.#probed.afterMs))
       this.#probed = { slow, sentAt: this.#probe(slow, slow.askedAt + waitedMs / 2), afterMs: waitedMs };
     return this.#isUnanswered && Date.now() - this.#probed.sentAt >= this.#probeMs(slow.target);
@@ -152,10 +155,5 @@ export class SlowRead implements Hedging {
   /** An application may render a page for the probe's path too. */
   #probeMs({ expected_latency_ms: wayMs = 0 }: Target): DurationMs {
     return (this.#isSlowByNature ? RECONSIDER_MS : PROBE_MS) + 2 * (wayMs ?? 0) + 1.5 * this.#usualMs;
-  }
-
-  #leastSilenceMs(target: Target): DurationMs {
-    if (this.#choice.holdsSession(target)) return SESSION_SILENCE_MS;
-    return this.#read.isAnsweredOnce ? this.#context.rules.signedInSilenceMs : 0;
   }
 }

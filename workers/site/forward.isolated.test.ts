@@ -121,14 +121,15 @@ describe("choice of a cluster", () => {
   test.each([
     ["its hub confirms that", (world: World) => world.put("a", CRITICAL)],
     ["no hub answers", (world: World) => world.hubsDo(refuses)],
-  ])("a read leaves a cluster that hangs as soon as %s", async (_, happens) => {
+  ])("a read with credentials leaves a cluster that hangs as soon as %s", async (_, happens) => {
     const world = new World();
     world.put("b", { at: FAR });
     await world.visit();
     world.does.a = hangs;
     const before = Date.now();
     setTimeout(() => happens(world), 5_000);
-    expect(await world.read()).toBe("b");
+    expect(await world.read("/", { cookie: "session=1" })).toBe("b");
+    expect(Date.now() - before).toBeGreaterThanOrEqual(5_000);
     expect(Date.now() - before).toBeLessThan(10_000);
     expect(world.region.reported).toEqual(["a"]);
   });

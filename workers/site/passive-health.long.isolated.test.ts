@@ -156,7 +156,7 @@ test("PASSIVE-1: a failed trial sets no cookie, and never takes a visitor who ha
   for (let n = 0; n < 30; n++) {
     await world.pass(5_000);
     expect(await world.read("/page", { cookie })).toBe("b");
-    const { ok, headers } = await world.visit("/page");
+    const { ok, headers } = await world.visit("/page", { cookie: "consent=1" });
     if (!ok) trials.push(headers.get("set-cookie"));
   }
   expect(trials).toEqual([null, null]);

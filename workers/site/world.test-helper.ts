@@ -2,6 +2,7 @@
 import { setImmediate as realTurn } from "node:timers/promises";
 import { onTestFinished, vi } from "vitest";
 import { MIN_FEED_INTERVAL_MS } from "../../hub-core/base/config/proxy-limits.ts";
+import { Random } from "../../hub-core/base/random.ts";
 import type { ClusterSpec } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import type { ServiceRules } from "../../hub-core/services/declaration/declaration.ts";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
@@ -53,6 +54,8 @@ export class World {
   constructor(rules: Partial<ServiceRules> = {}) {
     vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });
     onTestFinished(() => void vi.useRealTimers().restoreAllMocks().unstubAllGlobals());
+    const random = new Random(1);
+    vi.spyOn(Math, "random").mockImplementation(() => random.float());
     const cache = {
       match: async (url: string) => (this.cache.has(url) ? new Response(this.cache.get(url)) : undefined),
       put: async (url: string, response: Response) => void this.cache.set(url, await response.arrayBuffer()),

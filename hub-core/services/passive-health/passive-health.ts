@@ -15,6 +15,7 @@ import {
   type EndpointName,
   type Findings,
   isWrite,
+  LATE_MS,
   RETURN_MS,
   type Sample,
   SUSPICION_MS,
@@ -241,8 +242,20 @@ export class PassiveHealth {
     const isLoad = mayBeLoad(recent.slice(Math.max(0, recent.indexOf(bad[0] as Judged))));
     // An endpoint that was overloaded must take its part again before its peers are overloaded in turn.
     const isDoubted = doubt !== undefined && !(isLoad && served.length >= RECOVERY.served);
+    const lastedMs = (bad.at(-1)?.at ?? 0) - (watched.doubtedSince ?? 0);
+    const isUnsure = !ejection && (bad.length < FAILING.leastBad || lastedMs < EJECT_AFTER_MS);
     const share = this.#shares.get(key) ?? new Share();
-    share.follow({ isDoubted, isEjected: ejection !== undefined, mayBeLoad: isLoad, served: served.length }, now);
+    share.follow(
+      {
+        isDoubted,
+        isEjected: ejection !== undefined,
+        isUnsure,
+        isBurst: !ejection && lastedMs < LATE_MS,
+        mayBeLoad: isLoad,
+        served: served.length,
+      },
+      now,
+    );
     this.#shares.set(key, share);
     watched.testedAt = Math.max(bad.at(-1)?.at ?? 0, served.at(-1)?.at ?? 0);
   }

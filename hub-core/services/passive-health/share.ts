@@ -13,27 +13,35 @@ import { type Caution, RETURN_MS } from "../traffic/samples.ts";
 const CAUTIOUS = { most: 0.4, ofFormer: 0.6, overMs: 45_000, power: 4 };
 const RELAPSE_MS: DurationMs = 120_000;
 const FIRST_AFTER_EJECTION = 0.3;
-/** The share for each request that a doubted endpoint has served since its last failure. */
-const PER_SUCCESS = 0.05;
+/** The share for each request that a doubted endpoint has served since its last failure. One suffices after a burst. */
+const EARNED = { usually: 0.2, cautiously: 0.05 };
 /**
  * Trials become more likely with each second without a sample, so that their number hardly depends on the traffic. Reads
  * that a peer can repeat come first. Other requests are at risk, and are used only if there are no such reads.
  */
 const REPEATABLE = { afterMs: 0, perSecond: 0.06, most: 1 };
-const AT_RISK = { afterMs: 10_000, perSecond: 0.004, most: 0.15 };
+const AT_RISK = { afterMs: 35_000, perSecond: 0.01, most: 0.3 };
+/** A young suspicion may be false, and a verdict needs a few more failures. */
+const AT_RISK_WHILE_UNSURE = { afterMs: 4_000, perSecond: 0.1, most: 0.35 };
 
 /** The judge's view of an endpoint after a report. */
 export interface Standing {
   /** It is suspect or ejected. */
   readonly isDoubted: boolean;
   readonly isEjected: boolean;
+  /** Its failures are still too few or too brief for a verdict. */
+  readonly isUnsure: boolean;
+  /** They have all happened at about one moment. */
+  readonly isBurst: boolean;
   /** Its failures look like those of a queue. */
   readonly mayBeLoad: boolean;
   /** The requests that it has served since its last failure, as far as they show a recovery. */
   readonly served: number;
 }
 
-export type Shares = Pick<Caution, "trials"> & { readonly share: number };
+export interface Shares extends Pick<Caution, "trials"> {
+  readonly share: number;
+}
 
 export class Share {
   /** Describes the failures that have caused the latest cut. */
@@ -45,14 +53,21 @@ export class Share {
   #restoredAt: Millis | null = -Infinity;
   #wasEjected = false;
   #served = 0;
+  #isUnsure = false;
+  #isBurst = false;
 
-  follow({ isDoubted, isEjected, mayBeLoad, served }: Standing, now: Millis): void {
+  follow({ isDoubted, isEjected, isUnsure, isBurst, mayBeLoad, served }: Standing, now: Millis): void {
     if (isDoubted && this.#restoredAt !== null) {
       this.mayBeLoad = mayBeLoad;
       const isCautious = mayBeLoad || now - this.#cutAt < RELAPSE_MS;
       this.#level = isCautious ? Math.min(CAUTIOUS.most, CAUTIOUS.ofFormer * this.#restored(now)) : 1;
       [this.#cutAt, this.#restoredAt, this.#wasEjected] = [now, null, false];
-    } else if (isDoubted && served === 0 && this.#served > 1) this.#cutAt = now;
+    } else if (isDoubted && served === 0 && this.#served > 1) {
+      this.#level = Math.min(CAUTIOUS.most, CAUTIOUS.ofFormer * this.#level);
+      this.#cutAt = now;
+    }
+    this.#isUnsure = isUnsure;
+    this.#isBurst = isBurst;
     this.#served = served;
     this.#wasEjected ||= isEjected;
     if (isDoubted || this.#restoredAt !== null) return;
@@ -83,8 +98,12 @@ export class Share {
   /** The endpoint has had no sample for `idleMs`, and none that could show its recovery for `untestedMs`. */
   at(now: Millis, idleMs: DurationMs, untestedMs: DurationMs): Shares {
     if (this.#restoredAt !== null) return { share: rounded(this.#restored(now)) };
-    const { share, trials } = trialsAfter(idleMs, untestedMs);
-    const earned = Math.min(PER_SUCCESS * this.#served, this.#ceiling(now));
+    const { share, trials = 0 } = trialsAfter(idleMs, untestedMs, this.#isUnsure);
+    const ceiling = this.#ceiling(now);
+    const earned = Math.min(
+      ceiling,
+      this.#served * (ceiling < 1 ? EARNED.cautiously : this.#isBurst ? 1 : EARNED.usually),
+    );
     return { share: rounded(Math.max(share, earned)), trials: this.#served > 0 ? 1 : trials };
   }
 
@@ -99,10 +118,10 @@ export class Share {
 }
 
 /** The shares of a doubted endpoint that has served nothing since its last failure. */
-export function trialsAfter(idleMs: DurationMs, untestedMs: DurationMs): Shares {
+export function trialsAfter(idleMs: DurationMs, untestedMs: DurationMs, isUnsure = false): Shares {
   const rising = ({ afterMs, perSecond, most }: typeof AT_RISK, ms: DurationMs): number =>
     rounded(Math.min(most, (Math.max(0, ms - afterMs) * perSecond) / 1_000));
-  return { share: rising(AT_RISK, untestedMs), trials: rising(REPEATABLE, idleMs) };
+  return { share: rising(isUnsure ? AT_RISK_WHILE_UNSURE : AT_RISK, untestedMs), trials: rising(REPEATABLE, idleMs) };
 }
 
 /** The share of an endpoint whose ejection has ended `ms` ago. */

@@ -115,7 +115,7 @@ export function simulate(scene: Scene, perMinute: number, lastsMs: DurationMs, s
     const triesPeer = state === "suspect" && !states.has(other) && failsAll && isTelling;
     const staying = visitor >= 20 && page < 6 ? Math.max(share, trials) : share;
     const target = { cluster_id: own, hub_id: "hub", url: "" };
-    const leaves = isNew ? sampler.draw() >= staying : triesPeer && !sampler.hasTurn(target, now);
+    const leaves = isNew ? random.float() >= staying : triesPeer && !sampler.hasTurn(target, now);
     const sample = ask(leaves ? other : own, page, visitor, now);
     if (leaves || !state) continue;
     if (isTelling) sampler.noteRequest(target);
