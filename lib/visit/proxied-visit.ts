@@ -182,7 +182,8 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
   }
 
   #errorFor(fault: VisitRefusal["fault"], outcome: Outcome | null): E {
-    const error = this.rules.errors({ fault, outcome, problem: this.#problem, context: this.#context });
+    const refusal = fault === "unreachable" ? this.#context.source.refusal : null;
+    const error = this.rules.errors({ fault, outcome, problem: refusal ?? this.#problem, context: this.#context });
     this.trail.fault = fault;
     this.trail.status = error.status;
     return error;

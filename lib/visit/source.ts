@@ -21,6 +21,8 @@ export interface VisitSource {
   readonly spillable: Spillable | undefined;
   /** The latest routing decision, if the source's decisions have ids. */
   readonly decision?: StatedDecision | undefined;
+  /** The router's refusal, if `decision` names only last resorts. The visitor gets it if none can be reached. */
+  readonly refusal?: Problem | undefined;
   /** The age of the catalog behind `decision`, if that catalog is not in sync. */
   readonly staleMs?: DurationMs | undefined;
   /** Some values of the rules need it. `rules.ts` names them. */

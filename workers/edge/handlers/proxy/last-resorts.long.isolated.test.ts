@@ -116,10 +116,24 @@ test("ROUTE-97: a copy whose check fails follows an unreachable one, and that on
 test.each(["GET", "POST"])("ROUTE-97: the first %s after a restart gets the only copy", async (method) => {
   const { add, visit, states, stateOf, pass, received } = await shop();
   await add("a", "refuses");
-  for (let second = 0; second < 20; second++, await pass(1)) expect([502, 503]).toContain((await visit(method)).status);
+  for (let second = 0; second < 20; second++, await pass(1)) expect(await codeOf(await visit(method))).toBe(REFUSED);
   states.set("a", "works");
   expect([stateOf("a"), await codeOf(await visit(method))]).toEqual(["critical", "a"]);
   expect(received).toEqual([`${method} a`]);
+});
+
+test("ROUTE-97: an unreachable last resort leaves the error as it is without the key", async () => {
+  const errorsWith = async (hasKey: boolean): Promise<unknown[]> => {
+    const { add, visit, states } = await shop(hasKey);
+    await add("a", "refuses");
+    const refused = await visit("POST");
+    await add("b", "works");
+    states.set("b", "refuses");
+    return [refused.status, Object.keys((await refused.json()) as object).sort(), await codeOf(await visit("POST"))];
+  };
+  const released = await errorsWith(false);
+  expect(released).toEqual([503, expect.arrayContaining(["explain"]), "cluster_unreachable"]);
+  expect(await errorsWith(true)).toEqual(released);
 });
 
 test("ROUTE-97: a copy that has just registered is found after the last resorts", async () => {
