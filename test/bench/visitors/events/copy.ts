@@ -6,6 +6,7 @@ import type { DataCentre } from "../../bill/platform.ts";
 export const PAGE_MS: DurationMs = 200;
 export const CHECK_PATH = "/health";
 export const POLL_PATH = "/updates";
+const NOT_FOUND_MS: DurationMs = 20;
 /** A full queue holds this much of the usual work. */
 const QUEUE_MS: DurationMs = 20_000;
 
@@ -27,6 +28,8 @@ export interface Job {
   readonly workMs: DurationMs;
   /** The application fails on this request, although it is healthy. */
   readonly isPoison: boolean;
+  /** The application has no such page. A worker answers that without the backend whose faults the pages show. */
+  readonly isUnknown: boolean;
 }
 
 export class Copy {
@@ -69,19 +72,19 @@ export class Copy {
     return status;
   }
 
-  async #page({ path, workMs, isPoison }: Job): Promise<number> {
-    while (this.#state.doPagesHang) await this.#change.promise;
+  async #page({ path, workMs, isPoison, isUnknown }: Job): Promise<number> {
+    while (this.#state.doPagesHang && !isUnknown) await this.#change.promise;
     if (isPoison) return 500;
-    if (this.#state.pageStatus !== 200) return this.#state.pageStatus;
+    if (this.#state.pageStatus !== 200 && !isUnknown) return this.#state.pageStatus;
     // A long poll needs no worker.
     if (path === POLL_PATH) return sleep(workMs).then(() => 200);
     if (this.#queue.length >= (this.#workers * QUEUE_MS) / PAGE_MS) return 503;
     if (this.#busy < this.#workers) this.#busy += 1;
     else await new Promise<void>((start) => this.#queue.push(start));
-    await sleep(workMs * this.#state.slowdown);
+    await sleep(isUnknown ? NOT_FOUND_MS : workMs * this.#state.slowdown);
     const next = this.#queue.shift();
     if (next) next();
     else this.#busy -= 1;
-    return 200;
+    return isUnknown ? 404 : 200;
   }
 }

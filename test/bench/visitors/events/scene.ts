@@ -109,7 +109,12 @@ export class Scene {
     if (visit) this.#arrivals[at] = (this.#arrivals[at] as number) + 1;
     else if (Date.now() >= this.beganAt && this.copies.includes(copy)) this.checks += 1;
     const isPoison = visit?.failsAt === "all" || (visit?.failsAt === "first" && copy === this.copies[0]);
-    return copy.answer({ path, workMs: visit?.workMs ?? PAGE_MS, isPoison });
+    return copy.answer({
+      path,
+      workMs: visit?.workMs ?? PAGE_MS,
+      isPoison,
+      isUnknown: path.startsWith("/.well-known/"),
+    });
   }
 
   async play(send: Send): Promise<Outcome[]> {
