@@ -1,6 +1,7 @@
 /** An application works behind `mpreg.fetch` as it does behind a site. `site-or-fetch/differences.ts` lists the exceptions. */
 import { createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
+import { createConnection } from "node:net";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { until } from "../planet/local-planet.ts";
 import { DIFFERENCES, matches, NONE, type Row } from "./site-or-fetch/differences.ts";
@@ -127,6 +128,19 @@ test.each([
   const { response } = await send(doors[0] === "edge" ? "http" : doors[0], { kind: "loop", answer });
   expect(response.statusCode).toBe(508);
   expect(lab.received.length).toBeLessThanOrEqual(3 * doors.length + 1);
+});
+
+test.each(WAYS)("a chunked upload that breaks off reaches no copy as a whole one: %s", async (way) => {
+  for (const end of ["destroy", "resetAndDestroy"] as const) {
+    const socket = createConnection(lab.doors[way], "127.0.0.1").on("error", () => undefined);
+    socket.write("PUT https://plain.shop.example/half HTTP/1.1\r\nhost: plain.shop.example\r\n");
+    socket.write("transfer-encoding: chunked\r\n\r\n4\r\nhalf\r\n");
+    // Later requests show that the earlier one has passed every Worker.
+    await send(way, { method: "PUT", body: ["whole"] });
+    socket[end]();
+    await send(way, { method: "PUT", body: Array(10).fill("a") });
+    expect(lab.received.map(({ request }) => request.url)).toEqual(["/"]);
+  }
 });
 
 describe("of two equal copies", () => {
