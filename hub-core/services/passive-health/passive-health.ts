@@ -15,7 +15,6 @@ import {
   type EndpointName,
   type Findings,
   isWrite,
-  LATE_MS,
   RETURN_MS,
   type Sample,
   SUSPICION_MS,
@@ -24,11 +23,24 @@ import {
 } from "../traffic/samples.ts";
 import { type Diagnosis, detailOf, diagnose, diagnoseWrites } from "./diagnosis.ts";
 import { History, hangs, type Judged, WINDOW_MS } from "./history.ts";
-import { Overload } from "./overload.ts";
 import { MAX_KINDS_NAMED, MAX_VERDICTS, type Verdict } from "./records.ts";
-import { returnedAfter, rounded, Share, type Shares, trialsAfter } from "./share.ts";
 import { IDLE_MS, type SickEndpoint } from "./sick-endpoint.ts";
+import { type Doubt, Steering } from "./steering.ts";
 import { medianOf, usualTimesOf } from "./usual-times.ts";
+import {
+  areWrites,
+  byNamespace,
+  EJECT_AFTER_MS,
+  isProof,
+  keyOf,
+  MAX_WATCHED,
+  nameOf,
+  RECOVERY,
+  REMEMBER_MS,
+  serviceOf,
+  tellingFor,
+  type Watched,
+} from "./watched.ts";
 
 export interface PassiveHealthOptions {
   readonly self: HubId;
@@ -49,22 +61,6 @@ export interface PassiveHealthOptions {
   eject(ejected: readonly SickEndpoint[], ctx: Context): void;
 }
 
-interface Watched {
-  readonly name: EndpointName;
-  readonly history: History;
-  /** The writes again, because in `history` the reads outweigh and displace them. */
-  readonly writes: History;
-  /** The start of the failures that speak against the endpoint. */
-  doubtedSince: Millis | null;
-  /** The duration of its requests while they are slow and no peer does better, or 0. */
-  slowMs: DurationMs;
-  sampledAt?: Millis;
-  /** The latest sample that was bad, or that has shown a recovery. */
-  testedAt?: Millis;
-}
-
-/** A pause or a restart fails many requests at once, and must end no session. */
-const EJECT_AFTER_MS: DurationMs = 8_000;
 const FAILING = { afterMs: 20_000, leastBad: 8, leastShare: 0.9, leastLost: 0.25 };
 /** Failures in a row. A suspect whose visitors try its peers gets few more, so a report must not wait for many. */
 const IN_A_ROW = { toTryPeers: 5, toReport: 6 };
@@ -74,18 +70,14 @@ const ACQUIT = { afterMs: 120_000, leastSamples: 40 };
 /** This many reads may fail by chance during a fault of writes. */
 const STRAY_READS = 2;
 const FIRST_EJECTION_MS: DurationMs = 15_000;
-const RECOVERY = { served: 5, ofFailedKinds: 3 };
 /** An endpoint that fails only some requests often serves five in a row. */
 const PARTIAL_RECOVERY = { served: 20, orAfterMs: 60_000 };
-/** A verdict that has ended stays this long, to supersede older ones and to count relapses. */
-const REMEMBER_MS: DurationMs = 1_800_000;
 /** Further failures renew a verdict, because its hub may restart or get no samples, and would then end it. */
 const RENEW_MS: DurationMs = IDLE_MS / 3;
-/** A cut follows its cause within `noticedMs`. An endpoint that fewer visitors have not made prompt in `reliefMs` is sick. */
-const OVERLOAD = { noticedMs: 1_500, reliefMs: 25_000 };
 const REVIEW_EVERY_MS: DurationMs = 1_000;
 const SUM_UP_EVERY_MS: DurationMs = 2_000;
-const MAX_WATCHED = 512;
+/** Listing the endpoints of a larger service for each report would keep the hub busy, so the list is kept for a moment. */
+const LISTED = { fromEndpoints: 32, forMs: 1_000, services: 64 };
 
 export class PassiveHealth {
   readonly #o: PassiveHealthOptions;
@@ -93,10 +85,8 @@ export class PassiveHealth {
   readonly #watched = new Map<string, Watched>();
   /** Suspicions, and the latest findings about failing endpoints. They are neither stored nor gossiped. */
   readonly #suspects = new Map<string, Caution>();
-  /** The watched endpoints that have lost visitors lately. Shares are neither stored nor gossiped either. */
-  readonly #shares = new Map<string, Share>();
-  /** By service. */
-  readonly #overloads = new BoundedMap<string, Overload>(MAX_WATCHED);
+  readonly #steering = new Steering(this.#watched, (key) => this.#doubtOf(key));
+  readonly #listed = new BoundedMap<string, { readonly at: Millis; readonly endpoints: Endpoints }>(LISTED.services);
   readonly #published = new Map<HubId, readonly Verdict[]>();
   /** The latest verdict on each endpoint. This hub's own may not be published yet. */
   readonly #latest = new Map<string, { readonly verdict: Verdict; readonly hubId: HubId }>();
@@ -135,40 +125,17 @@ export class PassiveHealth {
       if (state !== "well" && (isSick(verdict) || now - changedAt < RETURN_MS))
         all.set(key, { ...nameOf(verdict), state, changedAt, kinds });
     }
-    const unshared = [...this.#suspects.values()].filter((each) => all.get(keyOf(each))?.state !== "ejected");
-    for (const [key, share] of this.#shares) {
-      const watched = this.#watched.get(key) as Watched;
-      if (this.#suspects.has(key) || all.get(key)?.state === "ejected") continue;
-      // The doubt may have ended without a sample.
-      if (share.isCut) this.#followShare(watched, now);
-      if (share.isOver(now)) this.#shares.delete(key);
-      else if (!all.has(key) && share.at(now, 0, 0).share < 1)
-        unshared.push({ ...watched.name, state: "returning", changedAt: share.cutAt, kinds: [] });
-    }
-    for (const overload of this.#overloads.values())
-      for (const [key, { share, since }] of overload.shares(now)) {
-        const name = this.#watched.get(key)?.name;
-        if (name && all.get(key)?.state !== "ejected")
-          unshared.push({
-            ...name,
-            state: "returning",
-            changedAt: since,
-            kinds: [],
-            share: rounded(share),
-            isOverloaded: true,
-          });
-      }
-    for (const caution of byNamespace(unshared).slice(0, MAX_VERDICTS)) all.set(keyOf(caution), caution);
-    return Array.from(all, ([key, caution]) => ({ ...this.#sharesOf(key, caution, now), ...caution }));
+    const suspects = [...this.#suspects.values()].filter((each) => all.get(keyOf(each))?.state !== "ejected");
+    const returning = this.#steering.returning(now).filter((each) => each.isOverloaded || !all.has(keyOf(each)));
+    for (const caution of byNamespace([...suspects, ...returning]).slice(0, MAX_VERDICTS))
+      all.set(keyOf(caution), caution);
+    return Array.from(all.values(), (caution) => ({ ...this.#steering.sharesOf(caution, now), ...caution }));
   }
 
-  #sharesOf(key: string, { state, changedAt }: Caution, now: Millis): Shares | null {
-    if (state === "failing") return null;
-    const { sampledAt = changedAt, testedAt = changedAt } = this.#watched.get(key) ?? {};
-    const [idleMs, untestedMs] = [now - Math.max(changedAt, sampledAt), now - Math.max(changedAt, testedAt)];
-    const own = this.#shares.get(key)?.at(now, idleMs, untestedMs);
-    // Another hub has judged the endpoint.
-    return own ?? (state === "returning" ? { share: returnedAfter(now - changedAt) } : trialsAfter(idleMs, untestedMs));
+  #doubtOf(key: string): Doubt | undefined {
+    const [verdict, suspicion] = [this.#latest.get(key)?.verdict, this.#suspects.get(key)];
+    if (verdict?.state === "ejected") return { ...verdict, state: "ejected" };
+    return suspicion?.state === "suspect" ? suspicion : undefined;
   }
 
   /** Takes the verdicts of any hub. */
@@ -182,12 +149,10 @@ export class PassiveHealth {
     const current = samples.filter(({ at }) => now - at < WINDOW_MS);
     for (const ofService of Map.groupBy(current, serviceOf).values()) {
       const name = ofService[0] as Sample;
-      const endpoints = this.#endpointsOf(name);
-      const histories = [...endpoints.keys()].flatMap((key) => this.#watched.get(key)?.history ?? []);
+      const endpoints = this.#listedEndpointsOf(name, now);
       if (endpoints.size === 0) continue;
-      const overload = this.#overloads.get(serviceOf(name)) ?? new Overload(now);
-      this.#overloads.renew(serviceOf(name), overload);
-      overload.count(ofService, now);
+      this.#steering.count(name, ofService, now);
+      const histories = [...endpoints.keys()].flatMap((key) => this.#watched.get(key)?.history ?? []);
       const touched = new Set<Watched>();
       let watched: Watched | undefined;
       for (const sample of ofService) {
@@ -210,54 +175,12 @@ export class PassiveHealth {
         const watched = this.#watched.get(key);
         if (!watched || !(touched.has(watched) || watched.doubtedSince !== null)) continue;
         this.#judge(watched, endpoints, now);
-        this.#followShare(watched, now);
+        this.#steering.follow(watched, now);
       }
-      if (overload.isRecent(now)) overload.step(this.#queuesOf(endpoints, now), now);
+      this.#steering.balance(name, endpoints.keys(), now);
     }
     if (current.length > 0) this.#usual.isCurrent = false;
     if (this.#watched.size > MAX_WATCHED) this.#evict(now);
-  }
-
-  #queuesOf(endpoints: Endpoints, now: Millis): Map<string, DurationMs> {
-    const queues = new Map<string, DurationMs>();
-    for (const key of endpoints.keys()) {
-      const ms = this.#shares.get(key)?.isCut ? undefined : this.#watched.get(key)?.history.queueMs(now);
-      if (ms !== undefined) queues.set(key, ms);
-    }
-    return queues;
-  }
-
-  #followShare(watched: Watched, now: Millis): void {
-    const key = keyOf(watched.name);
-    const verdict = this.#latest.get(key)?.verdict;
-    const ejection = verdict?.state === "ejected" ? verdict : undefined;
-    const suspicion = this.#suspects.get(key);
-    const doubt = ejection ?? (suspicion?.state === "suspect" ? suspicion : undefined);
-    if (!doubt && !this.#shares.has(key)) return;
-    const recent = doubt ? tellingFor(doubt, watched, now) : watched.history.recent(now);
-    const bad = recent.filter(({ isBad }) => isBad);
-    const served = recent
-      .slice(recent.findLastIndex(({ isBad }) => isBad) + 1)
-      .filter((sample) => !doubt || (isProof(sample, doubt.kinds) && (bad.length > 0 || sample.at >= doubt.changedAt)));
-    const isLoad = mayBeLoad(recent.slice(Math.max(0, recent.indexOf(bad[0] as Judged))));
-    // An endpoint that was overloaded must take its part again before its peers are overloaded in turn.
-    const isDoubted = doubt !== undefined && !(isLoad && served.length >= RECOVERY.served);
-    const lastedMs = (bad.at(-1)?.at ?? 0) - (watched.doubtedSince ?? 0);
-    const isUnsure = !ejection && (bad.length < FAILING.leastBad || lastedMs < EJECT_AFTER_MS);
-    const share = this.#shares.get(key) ?? new Share();
-    share.follow(
-      {
-        isDoubted,
-        isEjected: ejection !== undefined,
-        isUnsure,
-        isBurst: !ejection && lastedMs < LATE_MS,
-        mayBeLoad: isLoad,
-        served: served.length,
-      },
-      now,
-    );
-    this.#shares.set(key, share);
-    watched.testedAt = Math.max(bad.at(-1)?.at ?? 0, served.at(-1)?.at ?? 0);
   }
 
   /**
@@ -278,7 +201,10 @@ export class PassiveHealth {
     const spared = new Set(byNamespace(inTurns(troubled)).slice(0, MAX_WATCHED / 2));
     const latestFirst = all.filter((each) => !spared.has(each)).reverse();
     const evicted = byNamespace(latestFirst).slice(MAX_WATCHED - spared.size);
-    for (const { key } of evicted) for (const each of [this.#watched, this.#shares]) each.delete(key);
+    for (const { key } of evicted) {
+      for (const each of [this.#watched, this.#suspects]) each.delete(key);
+      this.#steering.forget(key);
+    }
     this.#o.drops?.dropped("watched_endpoints", evicted.length);
   }
 
@@ -365,7 +291,7 @@ export class PassiveHealth {
     const key = keyOf(name);
     const verdict = this.#latest.get(key)?.verdict;
     this.#suspects.delete(key);
-    watched.slowMs = 0;
+    watched.excusedMs = null;
     const mayEnd = verdict && isSick(verdict) && !this.#mustStayOut(verdict, endpoints, now);
     if (mayEnd && hasRecovered(verdict, tellingFor(verdict, watched, now), now)) return this.#end(verdict, now);
     if (verdict?.state === "ejected") return;
@@ -376,19 +302,18 @@ export class PassiveHealth {
     const found = peers && this.#diagnose(watched, peers, now);
     if (!found) {
       watched.doubtedSince = null;
-      const mayQueue =
-        this.#overloads.get(serviceOf(name))?.isRecent(now) ||
-        [...endpoints.keys()].some((each) => this.#shares.get(each)?.mayQueue(now));
+      const mayQueue = this.#steering.mayQueue(name, now);
       if (!isFailing) for (const each of [history, writes]) each.learn(mayQueue);
       return;
     }
     if (watched.doubtedSince === null) for (const each of [history, writes]) each.forgetLatestTimes(now);
-    if (!isFailing && this.#isOverloaded(watched, found, peers, now)) {
+    const { run, bad } = found;
+    const overloaded = isFailing ? [] : this.#steering.takeAsOverload(watched, run, peers, now);
+    for (const each of overloaded) this.#suspects.delete(each);
+    if (overloaded.length > 0) {
       watched.doubtedSince = null;
       return;
     }
-    this.#overloads.get(serviceOf(name))?.exclude(key);
-    const { run, bad } = found;
     // The first failure of a run may be an earlier one by chance.
     watched.doubtedSince ??= (bad[1] as Judged).at;
     const since = watched.doubtedSince;
@@ -414,7 +339,7 @@ export class PassiveHealth {
       return history.acquit();
     }
     const isSuspect = found.peers !== "alike" && peers.length > 0;
-    if (!isSuspect) watched.slowMs = medianOf(run.filter(({ result }) => result === "served").map(({ ms }) => ms));
+    if (!isSuspect) watched.excusedMs = medianOf(run.filter(({ result }) => result === "served").map(({ ms }) => ms));
     if ((isSuspect || this.#isSick(key)) && !servesAgain(found))
       this.#suspects.set(key, {
         ...name,
@@ -423,27 +348,6 @@ export class PassiveHealth {
         kinds,
         failsAll: lastedMs >= EJECT_AFTER_MS && failsAll(found, IN_A_ROW.toTryPeers),
       });
-  }
-
-  /**
-   * Whether the endpoint fails from its load (PASSIVE-13). One sign is a surge of samples. The other is an endpoint that
-   * was prompt with the first visitors of a slow peer, and then became slow itself. If all are slow anyway, none is prompt.
-   */
-  #isOverloaded({ name, history }: Watched, { run }: Diagnosis, peers: readonly string[], now: Millis): boolean {
-    const overload = this.#overloads.get(serviceOf(name));
-    if (!overload || peers.length === 0 || !mayBeLoad(run) || now - history.promptSince > OVERLOAD.reliefMs)
-      return false;
-    const hasPassedOn = (key: string): boolean => {
-      const share = this.#shares.get(key);
-      return share?.mayQueue(now) === true && history.promptSince > share.cutAt - OVERLOAD.noticedMs;
-    };
-    const earlier = peers.filter(hasPassedOn);
-    if (!overload.isRecent(now) && !overload.isSurging && earlier.length === 0) return false;
-    for (const key of [keyOf(name), ...earlier]) {
-      overload.include(key, now);
-      for (const each of [this.#shares, this.#suspects]) each.delete(key);
-    }
-    return true;
   }
 
   #diagnose({ history, writes }: Watched, peers: readonly string[], now: Millis): Diagnosis | null {
@@ -508,6 +412,15 @@ export class PassiveHealth {
     if (watched) watched.doubtedSince = null;
   }
 
+  #listedEndpointsOf(name: EndpointName, now: Millis): Endpoints {
+    const known = this.#listed.get(serviceOf(name));
+    if (known && Math.abs(now - known.at) < LISTED.forMs) return known.endpoints;
+    const endpoints = this.#endpointsOf(name);
+    if (endpoints.size >= LISTED.fromEndpoints) this.#listed.renew(serviceOf(name), { at: now, endpoints });
+    else this.#listed.delete(serviceOf(name));
+    return endpoints;
+  }
+
   /** A running canary judges its own version, and needs its requests for that. */
   #endpointsOf(name: EndpointName): Endpoints {
     const endpoints: Endpoints = new Map();
@@ -540,7 +453,7 @@ export class PassiveHealth {
       history: new History(),
       writes: new History(),
       doubtedSince: null,
-      slowMs: 0,
+      excusedMs: null,
     };
     this.#watched.delete(key);
     this.#watched.set(key, watched);
@@ -587,21 +500,6 @@ function servesAgain({ run, bad }: Diagnosis): boolean {
   return served.length - earlier >= RECOVERY.served + earlier;
 }
 
-/** Reads show nothing about a fault of writes. They count in the end, because a standby may never get another write. */
-function tellingFor(
-  { kinds, changedAt }: Pick<Caution, "kinds" | "changedAt">,
-  { history, writes }: Watched,
-  now: Millis,
-): Judged[] {
-  const recent = writes.recent(now);
-  const mayGetWrites = recent.length > 0 || Math.abs(now - changedAt) < REMEMBER_MS;
-  return areWrites(kinds) && mayGetWrites ? recent : history.recent(now);
-}
-
-function areWrites(kinds: readonly number[]): boolean {
-  return kinds.length > 0 && kinds.every(isWrite);
-}
-
 /** Other pages prove a recovery only after a while, because a sick application often still serves its files (PASSIVE-6). */
 function hasRecovered({ state, changedAt, kinds }: Verdict, recent: readonly Judged[], now: Millis): boolean {
   const lastedMs = Math.abs(now - changedAt);
@@ -617,34 +515,6 @@ function hasRecovered({ state, changedAt, kinds }: Verdict, recent: readonly Jud
   return (served.length >= RECOVERY.served || areWrites(kinds)) && proofs.length >= RECOVERY.ofFailedKinds;
 }
 
-/** A queue makes requests wait, or refuses some of them while others are served. */
-function mayBeLoad(run: readonly Judged[]): boolean {
-  const until = run.findLastIndex(({ isBad }) => isBad);
-  const errors = run.filter(({ result }) => result === "failed" || result === "cut").length;
-  return errors < 0.8 * (until + 1);
-}
-
-function isProof({ kind, isDocument }: Judged, failedKinds: readonly number[]): boolean {
-  return isDocument || failedKinds.length === 0 || failedKinds.includes(kind);
-}
-
-/** Lets the namespaces take turns, and keeps the order within each. */
-function byNamespace<T extends Pick<EndpointName, "namespace">>(all: readonly T[]): T[] {
-  return inTurns([...Map.groupBy(all, ({ namespace }) => namespace).values()]);
-}
-
 function isSick({ state }: Pick<Verdict, "state">): boolean {
   return state === "failing" || state === "ejected";
-}
-
-function nameOf({ namespace, service, cluster, endpoint }: EndpointName): EndpointName {
-  return { namespace, service, cluster, endpoint };
-}
-
-function serviceOf({ namespace, service }: EndpointName): string {
-  return `${namespace} ${service}`;
-}
-
-function keyOf({ namespace, service, cluster, endpoint }: EndpointName): string {
-  return `${namespace} ${service} ${cluster} ${endpoint}`;
 }

@@ -1,24 +1,17 @@
 /** Sums up how long the requests of each service usually take, so that edges take no slow page for a fault (PASSIVE-12). */
 
-import { inTurns } from "../../base/in-turns.ts";
 import type { DurationMs } from "../../base/types.ts";
-import { type EndpointName, LATE_MS, type UsualTimes } from "../traffic/samples.ts";
-import type { History } from "./history.ts";
+import { LATE_MS, type UsualTimes } from "../traffic/samples.ts";
+import { byNamespace, serviceOf, type Watched } from "./watched.ts";
 
 /** A proxy that knows nothing about a service expects its responses within twice this time. */
 const QUICK_MS: DurationMs = 250;
 const MAX_SERVICES = 32;
 const MAX_SLOW_KINDS = 8;
 
-interface Sampled {
-  readonly name: EndpointName;
-  readonly history: History;
-  readonly slowMs: DurationMs;
-}
-
 /** Quick services are left out. */
-export function usualTimesOf(endpoints: Iterable<Sampled>): UsualTimes[] {
-  const services = Map.groupBy(endpoints, ({ name }) => `${name.namespace} ${name.service}`).values();
+export function usualTimesOf(endpoints: Iterable<Watched>): UsualTimes[] {
+  const services = Map.groupBy(endpoints, ({ name }) => serviceOf(name)).values();
   const slow = [...services].flatMap((all): UsualTimes[] => {
     const byKind = Map.groupBy(
       all.flatMap(({ history }) => history.times),
@@ -29,10 +22,10 @@ export function usualTimesOf(endpoints: Iterable<Sampled>): UsualTimes[] {
       ms: medianOf(lists.flatMap(([, times]) => times)),
     }));
     // While all endpoints are slow, hedges and early reports would only add to the load.
-    const typicalMs = Math.max(medianOf(medians.map(({ ms }) => ms)), ...all.map(({ slowMs }) => slowMs));
+    const typicalMs = Math.max(medianOf(medians.map(({ ms }) => ms)), ...all.map(({ excusedMs }) => excusedMs ?? 0));
     const slowKinds = medians.filter(({ ms }) => ms > 2 * Math.max(QUICK_MS, typicalMs)).map(({ kind }) => kind);
     if (typicalMs <= QUICK_MS && slowKinds.length === 0) return [];
-    const { namespace, service } = (all[0] as Sampled).name;
+    const { namespace, service } = (all[0] as Watched).name;
     const ms = typicalMs > QUICK_MS ? Math.round(typicalMs) : 0;
     return [
       {
@@ -40,11 +33,11 @@ export function usualTimesOf(endpoints: Iterable<Sampled>): UsualTimes[] {
         service,
         ms,
         slowKinds: slowKinds.slice(-MAX_SLOW_KINDS),
-        ...(all.some(({ slowMs }) => slowMs >= LATE_MS) && { areAllSlow: true }),
+        ...(all.some(({ excusedMs }) => (excusedMs ?? 0) >= LATE_MS) && { areAllSlow: true }),
       },
     ];
   });
-  return inTurns([...Map.groupBy(slow, ({ namespace }) => namespace).values()]).slice(0, MAX_SERVICES);
+  return byNamespace(slow).slice(0, MAX_SERVICES);
 }
 
 /** The lower one of two middle values, and 0 for none. */
