@@ -108,3 +108,23 @@ test("a clearly higher error rate ejects a cluster without consecutive failures"
   expect(traffic(new Outliers(), { a: 20, b: 100, c: 100 }, 300)).toEqual([]);
   expect(traffic(new Outliers(), { a: 2 }, 300)).toEqual([]);
 });
+
+test.each([
+  [["x", "x", "x", "x", "x"], "erred", ["x"]],
+  [["x", "y", "x", "y", "x"], "erred", ["x", "y"]],
+  [["x", "y", "z", "x", "x"], "erred", ["x", "y", "z", "other"]],
+  [["x"], "unsent", ["x", "y", "z", "other"]],
+] as const)("the failures of the visitors %j (%s) eject an endpoint for %j", (visitors, ending, affected) => {
+  const outliers = new Outliers();
+  for (const visitor of visitors) outliers.note("a", ending, 0, 0, { visitor });
+  expect(["x", "y", "z", "other"].filter((visitor) => outliers.isOut("a", true, 1, visitor))).toEqual(affected);
+});
+
+test("one visitor's failures do not make an endpoint's rate stand out", () => {
+  const outliers = new Outliers();
+  for (let at = 0; at < 100; at++) {
+    for (const endpoint of ["a", "b"]) outliers.note(endpoint, "answered", at, 0, { visitor: `visitor ${at}` });
+    outliers.note("a", "erred", at, 0, { visitor: "x" });
+  }
+  expect(outliers.isOut("a", true, 100, "other")).toBe(false);
+});

@@ -2,6 +2,7 @@
 
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { rankIn } from "../../hub-core/catalog/routing/index.ts";
 import { SUSPICION_MS } from "../../hub-core/services/traffic/samples.ts";
 import type { Target } from "../proxy/candidates.ts";
 import { DECISIONS, decide, isSafe } from "../proxy/decisions.ts";
@@ -186,16 +187,25 @@ export class VisitChoice implements Choice {
       health.sampler.notePassed(passed[0], Date.now());
     const trial =
       isWanted &&
-      (passed.find((each) => this.#tries(each)) ?? unranked.find((each) => isFine(each) || this.#tries(each)));
-    const lead = trial || (passed[0] && this.#cautionOf(passed[0])?.isOverloaded && this.#spread(all.slice(1)));
+      (passed.find((each) => this.#tries(each)) ??
+        unranked.find((each) => this.#isOpen(each) && (isFine(each) || this.#tries(each))));
+    const lead = trial || (passed[0] && this.#cautionOf(passed[0])?.spreads && this.#spread(all.slice(1)));
     if (lead) return [lead, ...open.filter((each) => !isSameEndpoint(each, lead))];
     return open.length > 0 || this.#hasAnswer ? open : found;
   }
 
-  /** The visitors whom an overloaded endpoint does not keep go to the next two, by their shares. */
+  /** Whether only its ejection keeps the router from naming the endpoint. */
+  #isOpen({ cluster_id }: Target): boolean {
+    return this.#health.standing(cluster_id) === "usable" && !this.#health.isStopped(cluster_id);
+  }
+
+  /** Chooses one of the next two endpoints by their shares. A backup is no match for a peer with a higher priority. */
   #spread(others: readonly Target[]): Target | undefined {
     const [kind, now] = [kindOf(this.#context.visit), Date.now()];
-    const hosts = others.filter((each) => !isDoubted(this.#cautionOf(each))).slice(0, 2);
+    const rankOf = ({ score = Infinity }: Target): number => rankIn(score);
+    const hosts = others
+      .filter((each) => !isDoubted(this.#cautionOf(each)))
+      .filter((each, at, [best]) => at < 2 && rankOf(each) <= rankOf(best as Target));
     const [first = 0, second = 0] = hosts.map((each) => {
       const caution = this.#cautionOf(each);
       return caution ? shareOf(caution, kind, now) : 1;
@@ -234,7 +244,7 @@ export class VisitChoice implements Choice {
 
   /** A visitor who may have a session gets the same number between 0 and 1 with each request. Others get null. */
   #steadyDraw(subject: string): number | null {
-    const mayHaveSession = this.#session !== null || this.#call.isAnsweredOnce;
+    const mayHaveSession = this.#session !== null || this.#context.visit.headers.get("cookie");
     return mayHaveSession ? hash32(`${stickyKeyOf(this.#context.visit)} ${subject}`) / 2 ** 32 : null;
   }
 

@@ -56,7 +56,7 @@ export class Endpoints {
         if (!mayFetch(url, reach)) continue;
         const cautioned = { ...caution, cluster_id: clusterId, hub_id: owner, url };
         this.cautioned.push(cautioned);
-        const isInUse = record.state === "passing" && !record.draining;
+        const isInUse = record.state === "passing" && !record.draining && (!isTunnel(url) || reach.mayEnter);
         if (isInUse && endpointFault(record, url, name.service)?.cause === "ejection") this.unranked.push(cautioned);
       }
     }

@@ -7,7 +7,7 @@ import type { Answer } from "../proxy/transport.ts";
 import { ATTEMPTS_HEADER, hopByHopOf, VIA_ENTRY } from "../proxy/upstream-request.ts";
 import { withoutAffinity } from "./affinity.ts";
 import type { VisitRules } from "./rules.ts";
-import type { StatedDecision, VisitSource } from "./source.ts";
+import type { VisitSource } from "./source.ts";
 import type { Visit, VisitedService } from "./visit.ts";
 
 /** Present only if the cluster was chosen from a copy of the catalog that is not in sync. */
@@ -130,8 +130,8 @@ export function provenanceOf(outcome: Outcome, { decision, staleMs }: VisitSourc
   const stated: Record<string, string> = {
     "x-mpreg-cluster": target.cluster_id,
     [ATTEMPTS_HEADER]: String(attempts),
-    "x-mpreg-decision": (decision as StatedDecision).decision_id,
   };
+  if (decision) stated["x-mpreg-decision"] = decision.decision_id;
   if (spilledFrom && spilledFrom !== target) stated["x-mpreg-spilled-from"] = spilledFrom.cluster_id;
   if (staleMs !== undefined) stated[DATA_AGE_HEADER] = String(Math.round(staleMs));
   return stated;

@@ -76,7 +76,8 @@ function problemOf({ fault, outcome, context: { visit, service, source } }: Visi
   const decision = source.decision as StatedDecision;
   if (!outcome) return fault === "no-lease" ? noActiveCluster(decision.service).problem : unaddressed(decision);
   const { target, attempts, ending, answer } = outcome;
-  const extra = { decision_id: decision.decision_id };
+  // A session may have outlasted the drain of all clusters, which needs no decision.
+  const extra = { decision_id: source.decision?.decision_id };
   if (fault === "invalid") {
     const detail = `${target.cluster_id} returned the invalid status ${answer?.status}. Expected a status between 200 and 599.`;
     return { status: 502, code: "cluster_answer_invalid", detail, extra };

@@ -136,9 +136,12 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
     if ("keeper" in ranked) return ranked;
     if ("code" in ranked) {
       this.#problem = ranked;
-      return null;
+      // A session stays during a drain, even if no cluster takes new visitors.
+      const { pinned } = this.#session ?? {};
+      const isDraining = ranked.code === "no_eligible_cluster" && !active;
+      if (!pinned || !isDraining || healthOf(source).standing(pinned.cluster_id) !== "usable") return null;
     }
-    this.#choice = new VisitChoice(this.#context, this, ranked, this.#session, active);
+    this.#choice = new VisitChoice(this.#context, this, "code" in ranked ? [] : ranked, this.#session, active);
     if (this.observer) this.observer.trial = this.#choice.trial;
     return this.#choice;
   }
@@ -183,7 +186,12 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
 
   #errorFor(fault: VisitRefusal["fault"], outcome: Outcome | null): E {
     const refusal = fault === "unreachable" ? this.#context.source.refusal : null;
-    const error = this.rules.errors({ fault, outcome, problem: refusal ?? this.#problem, context: this.#context });
+    const error = this.rules.errors({
+      fault,
+      outcome,
+      problem: refusal ?? (outcome && fault !== "unreachable" && this.#session ? null : this.#problem),
+      context: this.#context,
+    });
     this.trail.fault = fault;
     this.trail.status = error.status;
     return error;

@@ -133,7 +133,7 @@ export class Sampling implements Observer {
     }
     // Without a length, a pause may belong to a stream.
     else if (end === "stalled" && !answer.headers.get("content-length"))
-      this.#report(followed, "unanswered", ms + STALL_MS);
+      this.#report({ ...followed, base: { ...followed.base, isInBody: true } }, "unanswered", ms + STALL_MS);
     else this.#report(followed, this.#resultOf({ ending: endingOf(answer, end), answer }, end), ms);
   }
 

@@ -73,16 +73,16 @@ export class SlowRead implements Hedging {
     const { target } = slow;
     const holdsSession = this.#choice.holdsSession(target);
     const health = healthOf(source);
-    // A session stays with an endpoint that only this isolate has ejected.
-    const isTrial = (slow.isTrial && !holdsSession) || (this.#choice.isTrial && target === this.#choice.named[0]);
-    // The probe of an overloaded endpoint waits in its queue.
+    const isTrial = this.#isTrial(slow);
+    // A long poll would cause a probe each time. The probe of an overloaded endpoint waits in its queue.
     const mayProbe =
       this.#read.transport.probe &&
       (rules.hedgesSignedIn || !holdsSession) &&
+      !this.#isSlowByNature &&
       !health.endpoints.cautioned.some(({ isOverloaded }) => isOverloaded);
     const isSilent =
       waitedMs >= this.#firstProbeMs && (isTrial || (mayProbe === true && this.#isSilent(slow, waitedMs)));
-    if (waitedMs >= RECONSIDER_MS && (isSilent || !this.#isSlowByNature)) health.keepFresh();
+    if (waitedMs >= RECONSIDER_MS && !this.#isSlowByNature) health.keepFresh();
     const mayBeDown = mayProbe ? isSilent && !isTrial : !this.#hasResponded(slow) && !this.#isSlowByNature;
     if (mayBeDown && waitedMs >= RECONSIDER_MS && waitedMs < 2 * RECONSIDER_MS) health.reportUnreachable(target);
     return decide(DECISIONS.hedgeVisitor, {
@@ -96,15 +96,22 @@ export class SlowRead implements Hedging {
     });
   }
 
-  outranks({ target, askedAt }: Waiting, { status }: Answer): boolean {
+  outranks(open: Waiting, { status }: Answer): boolean {
+    const { target, askedAt } = open;
     const { service, source } = this.#context;
     // A peer that lacks the session sends the visitor to its login.
     const isWorse = status >= (this.#read.isAnsweredOnce ? 300 : 500) && status !== NOT_MODIFIED;
     const isLost = (): boolean => healthOf(source).isCutOff && Date.now() - askedAt >= service.limits.timeoutMs / 2;
-    return isWorse && this.#choice.isKept(target) && !(this.#isUnanswered && isLost());
+    return isWorse && !this.#isTrial(open) && this.#choice.isKept(target) && !(this.#isUnanswered && isLost());
   }
 
-  /** Probes again whenever the wait has grown fourfold, because an endpoint may also stop during a long poll. */
+  /** A session stays with an endpoint that only this isolate has ejected. */
+  #isTrial({ target, isTrial }: Waiting): boolean {
+    const choice = this.#choice;
+    return (isTrial && !choice.holdsSession(target)) || (choice.isTrial && target === choice.named[0]);
+  }
+
+  /** Probes again whenever the wait has grown fourfold, because an endpoint may also stop during a slow request. */
   #isSilent(slow: Waiting, waitedMs: DurationMs): boolean {
     if (this.#probed?.slow !== slow || (!this.#isUnanswered && waitedMs >= 4 * this.#probed.afterMs))
       this.#probed = { slow, sentAt: this.#probe(slow, slow.askedAt + waitedMs / 2), afterMs: waitedMs };
@@ -148,12 +155,11 @@ export class SlowRead implements Hedging {
   }
 
   get #firstProbeMs(): DurationMs {
-    const ms = Math.max(PROBE_AFTER_MS, 2 * this.#usualMs);
-    return this.#isSlowByNature ? Math.max(ms, RECONSIDER_MS) : ms;
+    return Math.max(this.#isSlowByNature ? RECONSIDER_MS : PROBE_AFTER_MS, 2 * this.#usualMs);
   }
 
   /** An application may render a page for the probe's path too. */
   #probeMs({ expected_latency_ms: wayMs = 0 }: Target): DurationMs {
-    return (this.#isSlowByNature ? RECONSIDER_MS : PROBE_MS) + 2 * (wayMs ?? 0) + 1.5 * this.#usualMs;
+    return PROBE_MS + 2 * (wayMs ?? 0) + 1.5 * this.#usualMs;
   }
 }

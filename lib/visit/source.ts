@@ -3,7 +3,8 @@
 import type { Problem } from "../../hub-core/base/problem.ts";
 import { type ClusterId, type DurationMs, invariant } from "../../hub-core/base/types.ts";
 import type { RouteAnswer, RouteTarget } from "../../hub-core/catalog/routing/index.ts";
-import type { Sample } from "../../hub-core/services/traffic/samples.ts";
+import type { TrafficOutbox } from "../../hub-core/services/traffic/batches.ts";
+import type { Findings, Sample } from "../../hub-core/services/traffic/samples.ts";
 import type { Target } from "../proxy/candidates.ts";
 import type { AttemptEnd, Outcome } from "../proxy/failover.ts";
 import type { Failure, Leases } from "../proxy/pipeline.ts";
@@ -12,6 +13,12 @@ import type { Spillable } from "../proxy/spilling/queues.ts";
 import type { Trail } from "../proxy/trail.ts";
 import type { Endpoints } from "./endpoints.ts";
 import type { Sampler } from "./sampler.ts";
+
+/** The hubs' findings, and the outbox of the next report, as an isolate holds them. */
+export interface HubExchange {
+  readonly findings: Findings;
+  readonly traffic: Pick<TrafficOutbox, "troubled" | "countBroken" | "hasRoomForSample" | "sample">;
+}
 
 export interface VisitSource {
   readonly trail: Trail;

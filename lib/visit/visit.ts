@@ -2,6 +2,7 @@
 
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { Millis } from "../../hub-core/base/types.ts";
+import type { ServiceRules } from "../../hub-core/services/declaration/declaration.ts";
 import { FIRST_WRITE_KIND } from "../../hub-core/services/traffic/samples.ts";
 import type { NamedHeaders } from "../http/request-head.ts";
 import type { ProxyLimits } from "../proxy/failover.ts";
@@ -54,6 +55,12 @@ export interface VisitedService {
   /** Gives pages an opaque origin, so that they cannot read the console's token or call other services with cookies. */
   readonly isSandboxed?: boolean;
 }
+
+/** The keys of a service's declaration that concern the choice of an endpoint. */
+export type DeclaredService = Pick<
+  ServiceRules,
+  "affinity" | "affinity_cookie" | "drain_time_ms" | "last_resorts" | "passive_health"
+>;
 
 const NO_SECRETS: VisitedService["secrets"] = {};
 

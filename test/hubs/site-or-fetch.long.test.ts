@@ -203,6 +203,23 @@ describe("of two equal copies", () => {
     await lab.mpreg.call(({ api }) => api.clusters[":id"].drain.$post({ param, json: {} } as never));
     await until("new visitors avoid it", 45_000, async () => (await copyFor(way, "203.0.113.1"))[0] !== copy);
     expect(await copyFor(way, "203.0.113.1", cookie)).toEqual([copy, undefined]);
+    // The session stays even if no copy takes new visitors.
+    const other = { id: `${way}-twins-${copy === "a" ? "b" : "a"}` };
+    await lab.mpreg.call(({ api }) =>
+      api.clusters[":id"].drain.$post({ param: other, json: { force: true } } as never),
+    );
+    await until(
+      "new visitors are refused",
+      45_000,
+      async () => (await send(way, { kind: "twins" })).response.statusCode === 503,
+    );
+    expect(await copyFor(way, "203.0.113.1", cookie)).toEqual([copy, undefined]);
+    await lab.mpreg.call(({ api }) => api.clusters[":id"].undrain.$post({ param: other } as never));
+    await until(
+      "new visitors are served",
+      45_000,
+      async () => (await send(way, { kind: "twins" })).response.statusCode === 200,
+    );
     await lab.declare({ ...KINDS, twins: { ...KINDS.twins, rules: { affinity: "cookie", drain_time_ms: 0 } } });
     const moved = await until("the session moves", 45_000, async () => {
       const got = await copyFor(way, "203.0.113.1", cookie);

@@ -135,6 +135,67 @@ describe("choice of a cluster", () => {
   });
 });
 
+describe("a slow read", () => {
+  const isProbe = ({ url }: Request): boolean => url.endsWith("/.well-known/mpreg-probe");
+  const answerAfter = (ms: number, answer: Response) =>
+    new Promise<Response>((resolve) => setTimeout(() => resolve(answer), ms));
+
+  async function nearAndFar(timeout_ms = 30_000) {
+    const world = new World({ timeout_ms });
+    world.put("b", { at: FAR });
+    await world.visit();
+    await world.pass(2_000);
+    world.calls.length = 0;
+    return world;
+  }
+
+  test("it leaves a silent cluster within a second, and has it checked if the silence lasts", async () => {
+    const world = await nearAndFar();
+    world.does.a = hangs;
+    let body: string | undefined;
+    void world.start().then(async (answer) => (body = await answer.text()));
+    for (let ms = 0; ms < 1_000; ms += 100) await world.pass(100);
+    expect([body, world.region.reported]).toEqual(["b", []]);
+    for (let ms = 0; ms < 3_000; ms += 500) await world.pass(500);
+    expect(world.region.reported).toEqual(["a"]);
+  });
+
+  test("it stays at a cluster that answers the probe", async () => {
+    const world = await nearAndFar();
+    world.does.a = (request) =>
+      isProbe(request) ? new Response(null, { status: 404 }) : answerAfter(10_000, new Response("a"));
+    expect(await world.read()).toBe("a");
+    expect([world.calls.includes("b"), world.region.reported]).toEqual([false, []]);
+  });
+
+  test.each([
+    [401, "session=1", "a"],
+    [302, "session=1", "a"],
+    [500, "", "a"],
+    [404, "", "b"],
+    [200, "session=1", "b"],
+  ])(
+    "if its hedge gets %i with the cookie '%s', the visitor gets the answer of %s",
+    async (status, cookie, expected) => {
+      const world = await nearAndFar();
+      world.does.a = (request) => (isProbe(request) ? new Response() : answerAfter(20_000, new Response("a")));
+      world.does.b = () => new Response("b", { status });
+      expect(await world.read("/", cookie ? { cookie } : {})).toBe(expected);
+      expect(world.calls).toContain("b");
+    },
+  );
+
+  test("the hedge's 401 counts if the first connection then breaks, but not if it times out", async () => {
+    const world = await nearAndFar();
+    world.does.b = () => new Response("b", { status: 401 });
+    const breaks = () => new Promise<Response>((_, reject) => setTimeout(() => reject(new Error("reset")), 20_000));
+    world.does.a = (request) => (isProbe(request) ? new Response() : breaks());
+    expect((await world.visit("/", { cookie: "session=1" })).status).toBe(401);
+    world.does.a = (request) => (isProbe(request) ? new Response() : hangs(request));
+    expect((await world.visit("/", { cookie: "session=1" })).status).toBe(504);
+  });
+});
+
 describe("a read that has failed", () => {
   const SESSION = { cookie: "session=1" };
 

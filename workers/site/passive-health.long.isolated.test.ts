@@ -162,6 +162,54 @@ test("PASSIVE-1: a failed trial sets no cookie, and never takes a visitor who ha
   expect(trials).toEqual([null, null]);
 });
 
+test("PASSIVE-11: a peer repeats a read that fails as a trial, and such reads bring the repaired copy back", async () => {
+  const { world, judge, browse } = await shop({ affinity: "none" });
+  world.does.a = fails;
+  await browse(18, mixed);
+  const read = async (count: number) => {
+    const got: string[] = [];
+    for (let n = 0; n < count; n++, await world.pass(1_000))
+      got.push(await world.read("/page", { "user-agent": `reader ${n}` }));
+    return got;
+  };
+  world.calls.length = 0;
+  expect(new Set(await read(30))).toEqual(new Set(["b"]));
+  expect(world.calls.filter((name) => name === "a").length).toBeGreaterThan(1);
+  world.does.a = undefined;
+  expect((await read(60)).slice(-10)).toEqual(Array(10).fill("a"));
+  expect(judge.health.sick).toEqual([]);
+});
+
+test.each([
+  ["stalls in each body", stalls],
+  ["stalls in each body of unknown length", () => new Response(new ReadableStream())],
+  ["breaks each body off", breaks],
+])("PASSIVE-11: a copy that %s gets few trials, because no peer can repeat them", async (_, fault) => {
+  const { world, browse } = await shop({ affinity: "none" });
+  world.does.a = fault;
+  await browse(24, mixed);
+  world.calls.length = 0;
+  for (let n = 0; n < 60; n++, await world.pass(2_000))
+    world
+      .start("/page", { "user-agent": `reader ${n}` })
+      .then((answer) => answer.text())
+      .catch(() => undefined);
+  expect(world.calls.filter((name) => name === "a").length).toBeLessThanOrEqual(3);
+});
+
+test("PASSIVE-6: a first ejection ends when the copy has failed its check and passes it again", async () => {
+  const { world, judge, browse } = await shop();
+  world.does.a = fails;
+  await browse(18, mixed);
+  world.put("a", { record: { state: "critical" } });
+  await browse(4, mixed);
+  expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
+  world.does.a = undefined;
+  world.put("a", { record: { stateSince: Date.now() } });
+  expect((await browse(14, () => ({ isNew: true }))).slice(-3)).toEqual(["a", "a", "a"]);
+  expect(judge.states).toEqual(["ejected", "well"]);
+});
+
 test.each([
   ["at once", 0],
   ["after it has failed again", 100],

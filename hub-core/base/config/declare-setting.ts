@@ -130,7 +130,7 @@ export function isWritten(source: SettingsSource, name: string): boolean {
   return writtenValue(source, name) !== undefined;
 }
 
-function writtenValue({ written }: SettingsSource, name: string): unknown {
+export function writtenValue({ written }: SettingsSource, name: string): unknown {
   return name.split(".").reduce<unknown>((above, step) => (above as Record<string, unknown>)?.[step], written);
 }
 

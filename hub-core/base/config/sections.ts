@@ -18,6 +18,7 @@ import {
   requiredSetting,
   sectionSchemas,
   setting,
+  writtenValue,
 } from "./declare-setting.ts";
 import {
   CONFLICT_STRATEGIES,
@@ -213,6 +214,9 @@ const consensus = group({
   }),
 });
 
+/** With a check every 30 s, a copy that has restarted then has its visitors back within a minute. */
+const PROTECTED_RAMP_UP_MS = 20_000;
+
 const registry = group({
   healthCheckIntervalMs: setting("monitoring.health_check_interval", {
     schema: seconds(0.5, 3_600),
@@ -273,9 +277,13 @@ const registry = group({
     schema: seconds(0, 3_600),
     default: 30,
     profiles: { responsive: 10, economy: 60 },
+    convert: (ms, source) =>
+      writtenValue(source, "proxy.protect_visits") && !isWritten(source, "registry.ramp_up")
+        ? Math.min(ms, PROTECTED_RAMP_UP_MS)
+        : ms,
     hot: true,
     meaning:
-      "The longest time in which a recovered or undrained cluster regains its full traffic. After a shorter absence, it takes as long as the absence.",
+      "The longest time in which a recovered or undrained cluster regains its full traffic. After a shorter absence, it takes as long as the absence. With `proxy.protect_visits`, the default is at most 20s.",
   }),
   /** Flap damping. After an initial burst, a cluster's owner publishes at most one state change per window. */
   flapWindowMs: setting("registry.flap_window", {

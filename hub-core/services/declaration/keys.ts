@@ -174,7 +174,7 @@ export const SERVICE = {
   ),
   passive_health: plain(
     z.boolean().optional(),
-    "With `false`, only health checks decide whether an endpoint is used. Failures of [visitors' requests](../sites/REQUESTS.md#passive-health) then eject no endpoint.",
+    "With `false`, only health checks decide whether an endpoint is used. Failures of [visitors' requests](../guides/PASSIVE-HEALTH.md) then eject no endpoint.",
     { edges: true, otherwise: "`true`" },
   ),
   last_resorts: plain(

@@ -45,6 +45,11 @@ export class History {
   /** The starts of the latest requests that took hardly longer than usual. */
   #promptAt: Millis[] = [];
 
+  /** The start of the latest request that was served promptly. */
+  get promptAt(): Millis {
+    return this.#promptAt[0] ?? -Infinity;
+  }
+
   /** The endpoint has served several requests promptly since this time. */
   get promptSince(): Millis {
     return this.#promptAt.length < PROMPT.requests ? -Infinity : Math.min(...this.#promptAt);
@@ -106,6 +111,7 @@ export class History {
     const extraMs = isBroken ? LATE_MS : Math.max(0, ms - (usualMs ?? ms));
     this.#recent.push({
       extraMs,
+      isInBody: sample.isInBody === true || result === "cut",
       id,
       at,
       result,

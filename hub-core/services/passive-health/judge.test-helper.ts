@@ -12,6 +12,8 @@ export class Judge {
   readonly health: PassiveHealth;
   rules: ReturnType<PassiveHealthOptions["rulesOf"]> = {};
   hasOlderHub = false;
+  /** The clusters whose records list an ejection. */
+  inRecords: string[] = [];
   /** Every record that the hub has published. */
   readonly published: Verdict[][] = [];
 
@@ -20,11 +22,13 @@ export class Judge {
     this.health = new PassiveHealth({
       self,
       catalog,
-      eject: () => undefined,
+      eject: (ejected) => (this.inRecords = ejected.map(({ clusterId }) => clusterId)),
       rulesOf: () => this.rules,
       hasSite: () => this.rules !== undefined,
       hasOlderHub: () => this.hasOlderHub,
-      serversOf: () => {
+      serversOf: ({ namespace, service }) => {
+        if (namespace !== "default")
+          return serversOf({ catalog, splits: {}, activeOf: () => undefined }, namespace, service);
         if (known.version !== catalog.version)
           known = {
             version: catalog.version,

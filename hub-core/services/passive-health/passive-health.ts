@@ -171,8 +171,9 @@ export class PassiveHealth {
         watched.sampledAt = now;
         touched.add(watched);
       }
-      for (const key of endpoints.keys()) {
+      for (const [key, { inUseSince }] of endpoints) {
         const watched = this.#watched.get(key);
+        if (watched && inUseSince !== null) this.#followChecks(watched, inUseSince, now);
         if (!watched || !(touched.has(watched) || watched.doubtedSince !== null)) continue;
         this.#judge(watched, endpoints, now);
         this.#steering.follow(watched, now);
@@ -281,6 +282,18 @@ export class PassiveHealth {
     return state === "ejected" && isEarly && this.#peersOf(verdict, endpoints).some((key) => !this.#isSick(key));
   }
 
+  /** Failures are over once their cluster has returned from a failed check or a drain, unless the endpoint keeps relapsing. */
+  #followChecks({ name, history }: Watched, inUseSince: Millis, now: Millis): void {
+    const key = keyOf(name);
+    if (!this.#doubtOf(key) || history.recent(now).some(({ at, isBad }) => isBad && at >= inUseSince)) return;
+    const verdict = this.#latest.get(key)?.verdict;
+    const isEjected = verdict?.state === "ejected";
+    if (!history.hasBad || verdict?.state === "failing" || (verdict?.ejections ?? 0) > Number(isEjected)) return;
+    this.#forgive(key);
+    this.#steering.forget(key);
+    if (verdict && isEjected) this.#decide({ ...verdict, state: "well" }, now);
+  }
+
   #end(verdict: Verdict, now: Millis): void {
     this.#forgive(keyOf(verdict));
     this.#decide({ ...verdict, state: verdict.state === "ejected" ? "returning" : "well" }, now);
@@ -322,8 +335,8 @@ export class PassiveHealth {
     const kinds = [...new Set(certain.map(({ kind }) => kind))].slice(-MAX_KINDS_NAMED);
     const ejections = verdict?.ejections ?? 0;
     const finding = { ...name, since: isFailing ? verdict.since : since, kinds, detail: detailOf(found) };
-    if (found.peers === "better" && lastedMs >= EJECT_AFTER_MS)
-      return this.#decide({ ...finding, state: "ejected", ejections: ejections + 1 }, now);
+    const isWorse = found.peers === "better" && lastedMs >= EJECT_AFTER_MS;
+    if (isWorse && this.#decide({ ...finding, state: "ejected", ejections: ejections + 1 }, now)) return;
     // While the peers may still prove better, an alert that all visitors are hurt would be false.
     const patienceMs = FAILING.afterMs * (found.peers === "unknown" && peers.length > 0 ? 2 : 1);
     // A service may always have been slow.
@@ -333,7 +346,11 @@ export class PassiveHealth {
       bad.some(({ result }) => result === "served");
     if (!isFailing && lastedMs >= patienceMs && (failsAll(found) || losesMany(found) || showsNoPage(found)))
       this.#decide({ ...finding, state: "failing", ejections }, now);
-    else if (!isFailing && (isItsPace || (lastedMs >= ACQUIT.afterMs && run.length >= ACQUIT.leastSamples))) {
+    else if (
+      !isFailing &&
+      !isWorse &&
+      (isItsPace || (lastedMs >= ACQUIT.afterMs && run.length >= ACQUIT.leastSamples))
+    ) {
       watched.doubtedSince = null;
       writes.acquit();
       return history.acquit();
@@ -367,21 +384,24 @@ export class PassiveHealth {
     );
   }
 
-  #decide(finding: Omit<Verdict, "changedAt">, now: Millis): void {
+  /** Returns false if the verdict cannot be published. The endpoint then stays a suspect. */
+  #decide(finding: Omit<Verdict, "changedAt">, now: Millis): boolean {
     const key = keyOf(finding);
-    if (isSick(finding) && !this.#o.hasSite(finding) && this.#o.hasOlderHub()) return;
-    const others = this.#own().filter((verdict) => keyOf(verdict) !== key);
-    const sick = others.filter(isSick);
-    if (isSick(finding) && sick.length >= MAX_VERDICTS) {
-      // Namespaces take turns, so a verdict displaces the latest one of a namespace that has more.
-      const last = byNamespace([...sick.reverse(), finding]).at(-1) as typeof finding;
+    if (isSick(finding) && !this.#o.hasSite(finding) && this.#o.hasOlderHub()) return false;
+    const others = this.#own().filter((verdict) => isSick(verdict) && keyOf(verdict) !== key);
+    if (isSick(finding) && others.length >= MAX_VERDICTS) {
       this.#o.drops?.dropped("verdicts");
-      if (last === finding || last.namespace === finding.namespace) return;
-      this.#latest.delete(keyOf(last));
+      // Namespaces take turns, so a verdict displaces the latest one of a namespace that has at least two more.
+      const last = byNamespace([...others.reverse(), finding]).at(-1) as typeof finding;
+      const countOf = ({ namespace }: typeof finding): number =>
+        others.filter((each) => each.namespace === namespace).length;
+      if (countOf(last) <= countOf(finding) + 1) return false;
+      this.#decide({ ...last, state: "well" }, now);
     }
     const changedAt = Math.max(now, (this.#latest.get(key)?.verdict.changedAt ?? 0) + 1);
     this.#latest.set(key, { verdict: { ...finding, changedAt }, hubId: this.#o.self });
     this.#reviewAt = 0;
+    return true;
   }
 
   #merge(verdict: Verdict, hubId: HubId): void {
@@ -428,11 +448,13 @@ export class PassiveHealth {
     if (rules?.passive_health === false) return endpoints;
     for (const { id, cluster, isHealthy, hold, canary } of this.#o.serversOf(name)) {
       if (canary === "running" || hold === "standby" || hold === "stopped") continue;
-      const usable = isHealthy && rules?.failover !== "single_active" ? usableEndpoints(cluster.record) : [];
+      const usable = isHealthy ? usableEndpoints(cluster.record) : [];
       for (const { url } of cluster.record.endpoints) {
-        const mayTakeOver = usable.some((each) => each.url === url);
+        const isInUse = usable.some((each) => each.url === url);
+        const mayTakeOver = isInUse && rules?.failover !== "single_active";
         endpoints.set(keyOf({ namespace: name.namespace, service: name.service, cluster: id, endpoint: hash32(url) }), {
           url,
+          inUseSince: isInUse ? cluster.record.stateSince : null,
           mayTakeOver,
         });
       }
@@ -462,7 +484,10 @@ export class PassiveHealth {
 }
 
 /** The endpoints of a service that are judged, by `keyOf`. */
-type Endpoints = Map<string, { readonly url: string; readonly mayTakeOver: boolean }>;
+type Endpoints = Map<
+  string,
+  { readonly url: string; readonly inUseSince: Millis | null; readonly mayTakeOver: boolean }
+>;
 
 /** Whether nearly all requests of the affected kinds fail. Files that are still served do not help their visitors. */
 function failsAll({ run, bad }: Diagnosis, leastBad = IN_A_ROW.toReport): boolean {

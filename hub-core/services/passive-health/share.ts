@@ -35,6 +35,8 @@ interface Standing {
   readonly isBurst: boolean;
   /** They look like those of a queue. */
   readonly mayBeLoad: boolean;
+  /** Some came after a response had begun. No peer can repeat such a trial, so every trial is at risk. */
+  readonly breaksBodies: boolean;
   /** The requests that it has served since its last failure, as far as they show a recovery. */
   readonly served: number;
   /** The start of the latest of those requests, or else of the last failure. */
@@ -94,11 +96,14 @@ export class Share {
   /** The endpoint has had no sample since `sampledAt`, and its state dates from `changedAt`. */
   at(now: Millis, sampledAt: Millis, changedAt: Millis): Shares {
     if (!this.isCut) return { share: rounded(this.#restored(now)) };
-    const { served, testedAt, isUnsure, isBurst } = this.#standing;
+    const { served, testedAt, isUnsure, isBurst, breaksBodies } = this.#standing;
     const { share, trials } = trialsAfter(now - sampledAt, now - Math.max(changedAt, testedAt), isUnsure);
     const ceiling = this.#ceiling(now);
     const earned = served * (ceiling < 1 ? EARNED.cautiously : isBurst ? EARNED.afterBurst : EARNED.usually);
-    return { share: rounded(Math.max(share, Math.min(ceiling, earned))), trials: served > 0 ? 1 : trials };
+    return {
+      share: rounded(Math.max(share, Math.min(ceiling, earned))),
+      trials: breaksBodies ? 0 : served > 0 ? 1 : trials,
+    };
   }
 
   #restored(now: Millis): number {

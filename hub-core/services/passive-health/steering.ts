@@ -8,7 +8,7 @@ import type { DurationMs, Millis } from "../../base/types.ts";
 import { type Caution, type EndpointName, LATE_MS, type Sample } from "../traffic/samples.ts";
 import type { Judged } from "./history.ts";
 import { Overload } from "./overload.ts";
-import { returnedAfter, rounded, Share, type Shares, trialsAfter } from "./share.ts";
+import { returnedAfter, rounded, Share, trialsAfter } from "./share.ts";
 import {
   EJECT_AFTER_MS,
   isProof,
@@ -25,6 +25,8 @@ export type Doubt = Pick<Caution, "state" | "kinds" | "changedAt">;
 
 /** A cut follows its cause within `noticedMs`. An endpoint that fewer visitors have not made prompt in `reliefMs` is sick. */
 const OVERLOAD = { noticedMs: 1_500, reliefMs: 25_000 };
+/** A few visitors suffice to find out whether peers that were slow too have recovered. */
+const RECHECK = { withinMs: 60_000, share: 0.85 };
 /** With a higher share of errors, an endpoint is not merely refusing its excess. */
 const MOSTLY_ERRORS = 0.8;
 /** About this many failures lead to a verdict. */
@@ -37,6 +39,8 @@ export class Steering {
   readonly #shares = new Map<string, Share>();
   /** By service. */
   readonly #overloads = new BoundedMap<string, Overload>(MAX_WATCHED);
+  /** When the peers of a bad endpoint have last proved no better, by service. */
+  readonly #excusedAt = new BoundedMap<string, Millis>(MAX_WATCHED);
 
   constructor(watched: ReadonlyMap<string, Watched>, doubtOf: (key: string) => Doubt | undefined) {
     this.#watched = watched;
@@ -86,7 +90,10 @@ export class Steering {
   follow(watched: Watched, now: Millis): void {
     const key = keyOf(watched.name);
     const doubt = this.#doubtOf(key);
-    if (!doubt && watched.excusedMs !== null) this.#shares.delete(key);
+    if (!doubt && watched.excusedMs !== null) {
+      this.#shares.delete(key);
+      this.#excusedAt.renew(serviceOf(watched.name), now);
+    }
     if (!doubt && !this.#shares.has(key)) return;
     const share = this.#shares.get(key) ?? new Share();
     this.#shares.set(key, share);
@@ -105,6 +112,7 @@ export class Steering {
       isUnsure: !isEjected && (bad.length < SURE_AFTER || lastedMs < EJECT_AFTER_MS),
       isBurst: !isEjected && lastedMs < LATE_MS,
       mayBeLoad: isLoad,
+      breaksBodies: bad.some(({ isInBody }) => isInBody),
       served: served.length,
       testedAt: Math.max(bad.at(-1)?.at ?? 0, served.at(-1)?.at ?? 0),
     };
@@ -143,21 +151,33 @@ export class Steering {
     }
     for (const overload of this.#overloads.values())
       for (const [key, { share, since }] of overload.shares(now))
-        add(key, since, { share: rounded(share), isOverloaded: true });
+        add(key, since, { share: rounded(share), spreads: true, isOverloaded: true });
     return found;
   }
 
-  sharesOf(caution: Caution, now: Millis): Shares | null {
+  sharesOf(caution: Caution, now: Millis): Pick<Caution, "share" | "trials" | "spreads"> | null {
     const { state, changedAt } = caution;
     if (state === "failing") return null;
     const key = keyOf(caution);
     const sampledAt = Math.max(changedAt, this.#watched.get(key)?.sampledAt ?? 0);
-    const own = this.#shares.get(key)?.at(now, sampledAt, changedAt);
-    if (own) return own;
+    const own = this.#shares.get(key);
+    // Trying the peers in turn would move more visitors if all endpoints are slow.
+    if (own && state === "suspect" && own.mayBeLoad && !this.#hasPromptPeer(caution, own.cutAt - OVERLOAD.noticedMs)) {
+      const isRecheck = now - (this.#excusedAt.get(serviceOf(caution)) ?? -Infinity) < RECHECK.withinMs;
+      return { ...(isRecheck ? { share: RECHECK.share } : own.at(now, sampledAt, changedAt)), spreads: true };
+    }
+    if (own) return own.at(now, sampledAt, changedAt);
     // Another hub has judged the endpoint.
     return state === "returning"
       ? { share: returnedAfter(now - changedAt) }
       : trialsAfter(now - sampledAt, now - changedAt);
+  }
+
+  #hasPromptPeer(name: EndpointName, since: Millis): boolean {
+    return [...this.#watched.values()].some(
+      (each) =>
+        each.history.promptAt > since && serviceOf(each.name) === serviceOf(name) && keyOf(each.name) !== keyOf(name),
+    );
   }
 }
 

@@ -31,6 +31,8 @@ export interface Sample extends EndpointName {
   readonly isDocument: boolean;
   /** Another endpoint has had the request before. */
   readonly isRepeat: boolean;
+  /** The response had begun, so that no peer could have repeated the request. A `cut` one always had. */
+  readonly isInBody?: boolean | undefined;
   readonly result: (typeof RESULTS)[number];
   /** How long the visitor has waited. */
   readonly ms: DurationMs;
@@ -65,7 +67,9 @@ export interface Caution extends EndpointName {
   readonly share?: number;
   /** The share of the repeatable reads that test it. Absent once it has shown that it works with fewer visitors. */
   readonly trials?: number;
-  /** One peer cannot take all of its visitors, and hedges would only add to the load. */
+  /** The visitors that it does not keep go to its next two peers, because one may be too small or no better. */
+  readonly spreads?: boolean;
+  /** Hedges would only add to the service's load. */
   readonly isOverloaded?: boolean;
 }
 

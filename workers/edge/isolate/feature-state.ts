@@ -3,24 +3,20 @@ import type { Deployment, Env } from "../../../durable-objects/deployment/index.
 import type { Settings } from "../../../hub-core/base/config/index.ts";
 import type { ClusterId, DurationMs } from "../../../hub-core/base/types.ts";
 import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
-import type { ServiceRules } from "../../../hub-core/services/declaration/declaration.ts";
-import type { TrafficOutbox } from "../../../hub-core/services/traffic/batches.ts";
-import type { Findings } from "../../../hub-core/services/traffic/samples.ts";
 import type { Trail } from "../../../lib/proxy/trail.ts";
 import type { LeaseKeeper, LeaseSource, ValidLease } from "../../../lib/single-active/lease-keeper.ts";
+import type { HubExchange } from "../../../lib/visit/source.ts";
+import type { DeclaredService } from "../../../lib/visit/visit.ts";
 import type { HubClient, SyncPart } from "../replica/index.ts";
 
 export type StateOf = (env: Env, deployment: Deployment) => FeatureState;
 
-export interface FeatureState extends SyncPart {
+export interface FeatureState extends SyncPart, HubExchange {
   /** Null until a sync has brought them. */
   readonly rules: RulesOfServices | null;
   leases(client: HubClient): ServiceLeases;
   /** The proxy has answered a request. */
   proxied(request: Proxied): void;
-  readonly findings: Findings;
-  /** The figures and samples for the next sync. */
-  readonly traffic: TrafficOutbox;
 }
 
 /** The services that differ from the federation's settings. */
@@ -40,7 +36,7 @@ export interface RulesOfServices {
   /** Undefined unless the proxy may add headers to the service's requests and use its tunnels. */
   proxyHeaders(namespace: string, service: string): Readonly<Record<string, string>> | undefined;
   /** Undefined if no sites file declares the service. */
-  declared(namespace: string, service: string): ServiceRules | undefined;
+  declared(namespace: string, service: string): DeclaredService | undefined;
   /** Signs the affinity cookies of the namespace's services. */
   cookieKey(namespace: string): string | undefined;
   /** The proxy's settings with the service's own limits, if it has any. */

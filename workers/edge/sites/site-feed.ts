@@ -66,6 +66,7 @@ const sampleSchema = rowSchema.pick({ at: true, namespace: true, service: true, 
   kind: count,
   isDocument: z.boolean(),
   isRepeat: z.boolean(),
+  isInBody: z.boolean().optional(),
   result: z.enum(RESULTS),
   ms: count,
 });

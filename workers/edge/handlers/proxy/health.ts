@@ -3,7 +3,6 @@
 import type { ClusterId } from "../../../../hub-core/base/types.ts";
 import { armsOf, isStopped } from "../../../../hub-core/catalog/routing/index.ts";
 import { clustersServing } from "../../../../hub-core/catalog/view/service-health.ts";
-import type { Sample } from "../../../../hub-core/services/traffic/samples.ts";
 import type { RouteQuery } from "../../../../lib/http/route-query.ts";
 import type { Target } from "../../../../lib/proxy/candidates.ts";
 import { isFiltered } from "../../../../lib/proxy/constraints.ts";
@@ -117,7 +116,7 @@ export class EdgeHealth implements HealthSource {
     this.#env.reporter.unreachable(cluster_id, hub_id);
   }
 
-  /** A request that has got its response is listed when it is counted, so this only adds a later fault of its body. */
+  /** This plans no sync, because one follows the end of the request. */
   reportTrouble(): void {
     const trouble = this.#request.trail.trouble(Date.now());
     if (trouble) this.#env.feature?.traffic.troubled.add(trouble);
@@ -134,7 +133,7 @@ export class EdgeHealth implements HealthSource {
     return this.#env.feature?.traffic.hasRoomForSample(namespace, service) ?? false;
   }
 
-  sample(sample: Sample, isUrgent: boolean): void {
+  sample(...[sample, isUrgent]: Parameters<HealthSource["sample"]>): void {
     this.#env.feature?.traffic.sample(sample, isUrgent);
     if (isUrgent) this.keepFresh();
   }

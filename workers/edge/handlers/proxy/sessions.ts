@@ -5,8 +5,6 @@ import { isTunnel } from "../../../../hub-core/base/network/endpoint-address.ts"
 import type { ClusterId } from "../../../../hub-core/base/types.ts";
 import { applyFilters, readTraits } from "../../../../hub-core/catalog/routing/index.ts";
 import { clustersServing } from "../../../../hub-core/catalog/view/service-health.ts";
-import type { ServiceRules } from "../../../../hub-core/services/declaration/declaration.ts";
-import { SERVICE_DEFAULTS } from "../../../../hub-core/services/declaration/service-defaults.ts";
 import { constraintsIn, type RouteQuery } from "../../../../lib/http/route-query.ts";
 import type { Target } from "../../../../lib/proxy/candidates.ts";
 import { isFiltered } from "../../../../lib/proxy/constraints.ts";
@@ -14,12 +12,13 @@ import type { Reach } from "../../../../lib/proxy/endpoint.ts";
 import type { Trail } from "../../../../lib/proxy/trail.ts";
 import { Affinity, isOwnCookie, standingForSessions, targetsOf } from "../../../../lib/visit/affinity.ts";
 import type { ClusterStanding } from "../../../../lib/visit/source.ts";
+import type { DeclaredService } from "../../../../lib/visit/visit.ts";
 import type { EdgeBindings } from "../../filters/edge-env.ts";
 import { CURRENT_MS } from "./destinations.ts";
 
 type ServiceName = Pick<Trail, "namespace" | "service">;
 
-const affinities = new WeakMap<ServiceRules, Affinity>();
+const affinities = new WeakMap<DeclaredService, Affinity>();
 
 /** Null unless the service is declared with `affinity: cookie`. Its cookie is the one that a site would set. */
 export function affinityOf({ feature }: EdgeBindings, { namespace, service }: ServiceName): Affinity | null {
@@ -68,7 +67,8 @@ export function standingAtEdge(
   const mirror = sync.held?.mirror;
   // A hub has made the decision.
   if (!mirror?.covers(service)) return "usable";
-  const { drain_time_ms } = feature?.rules?.declared(namespace, service) ?? SERVICE_DEFAULTS;
+  // An undeclared service has no sessions, but its open requests go on during a drain.
+  const drain_time_ms = feature?.rules?.declared(namespace, service)?.drain_time_ms ?? Infinity;
   return standingForSessions(mirror.cluster(id), namespace, { name: service, drain_time_ms }, Date.now(), () =>
     ranked().some(({ cluster_id }) => cluster_id === id),
   );

@@ -47,7 +47,7 @@ export class EdgeSource implements VisitSource {
   readonly #asked: Asked;
   /** The caller's question, with what this isolate has learned. */
   readonly #question: RouteQuestion;
-  /** Set by `rank`, which precedes `rankOthers` and `judged`. */
+  /** Set by `rank`, unless the router names no cluster. */
   #destinations: Destinations | undefined;
   /** No last resort follows an application's own answer. */
   #hasAnswer = false;
@@ -111,7 +111,8 @@ export class EdgeSource implements VisitSource {
   }
 
   async rankOthers(than: readonly ClusterId[], active?: ClusterId): Promise<Target[]> {
-    const destinations = this.#destinations as Destinations;
+    const destinations = this.#destinations;
+    if (!destinations) return [];
     const mayFollow = this.#asked.rules.triesLastResorts && !this.#hasAnswer;
     if (mayFollow && areLastResortsNext(this.#c.env, this, than, active)) return [];
     return destinations.withSiblings(await destinations.others(than));
@@ -120,13 +121,13 @@ export class EdgeSource implements VisitSource {
   judged({ cluster_id: clusterId, hub_id: hubId }: Target, end: AttemptEnd): void {
     const { env } = this.#c;
     const { metrics } = env.telemetry;
-    const destinations = this.#destinations as Destinations;
+    const destinations = this.#destinations;
     metrics.count("edge_proxy_attempts_total", 1, { outcome: end.ending });
     if (end.isEjected) metrics.count("edge_proxy_ejections_total", 1, { reason: end.ending });
     if (end.answer) this.#hasAnswer = !isOfCloudflare(end.answer);
     if (this.#asked.rules.triesLastResorts && judgeLastResort(env, clusterId, end)) return;
     if (end.isDoubtful) env.reporter.unreachable(clusterId, hubId);
-    if (end.ending !== "answered" || !end.answer || destinations.decision.active) return;
+    if (end.ending !== "answered" || !end.answer || !destinations || destinations.decision.active) return;
     learnPath(env, { destinations, clusterId, tookMs: end.tookMs, headers: end.answer.headers });
   }
 
