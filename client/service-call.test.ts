@@ -172,3 +172,19 @@ test("LAT-14: fetch and route name the visitor's data centre to a binding, unles
   await connect({ edges: ["http://a"], fetch }).fetch("shop", visitor());
   expect(seen).toEqual([{ visitorColo: "SIN" }, { visitorColo: "SIN" }, undefined, undefined]);
 });
+
+test.each([
+  ["", "identity"],
+  ["identity", "identity"],
+  ["identity;q=1, *;q=0", "identity"],
+  ["deflate, zstd", "identity"],
+  ["GZIP", "gzip"],
+  ["br;q=0.0, gzip ; q=0.5", "gzip"],
+  ["gzip, deflate, br, zstd", "br, gzip"],
+  [undefined, "br, gzip"],
+])("a visitor who accepts %j before Cloudflare replaces that asks the service for %s", async (theirs, expected) => {
+  const { sent, mpreg } = edgesThat();
+  const request = new Request("https://shop.example/log.txt", { headers: { "accept-encoding": "br, gzip" } });
+  await mpreg.fetch("shop", Object.assign(request, { cf: { clientAcceptEncoding: theirs } }));
+  expect(sent[0]?.headers["accept-encoding"]).toBe(expected);
+});

@@ -58,6 +58,7 @@ async function forward(
   const ofConnection = (headers.get("connection") ?? "").toLowerCase().split(/\s*,\s*/);
   for (const name of [...headers.keys()])
     if (NOT_FORWARDED.test(name) || (ofConnection.includes(name) && !READ_BY_EDGE.test(name))) headers.delete(name);
+  limitCodings(headers, request);
   const position = positionOf(request);
   if (position) headers.set("x-mpreg-position", `${position.lat},${position.lon}`);
   // Only in a Worker can a visitor not forge this header. Cloudflare replaces it on the way to an edge's URL.
@@ -82,6 +83,22 @@ async function forward(
   // Unlike `fetch`, a binding would keep the length of a body that has been replaced.
   if (!(body instanceof ReadableStream)) headers.delete("content-length");
   return orPage(await callService(edges, path, init as RequestInit, { isForwarded: true, bodyAgain: again }));
+}
+
+/**
+ * Cloudflare gives a Worker `Accept-Encoding: br, gzip`, whatever the visitor has sent, and decodes the response afterwards.
+ * Nobody can decode a range of a compressed file, so the service may use only the codings that the visitor accepts too.
+ */
+function limitCodings(headers: Headers, request: Request): void {
+  const theirs = (request as { cf?: Record<string, unknown> }).cf?.clientAcceptEncoding;
+  const given = headers.get("accept-encoding");
+  if (typeof theirs !== "string" || given === null) return;
+  const accepted = theirs
+    .toLowerCase()
+    .match(/(?<=^|,)[^,;]+(?=,|$|;(?!\s*q=0(\.0*)?\s*(,|$)))/g)
+    ?.map((it) => it.trim());
+  const shared = given.split(/\s*,\s*/).filter((coding) => accepted?.includes(coding));
+  headers.set("accept-encoding", shared.join(", ") || "identity");
 }
 
 /** The problem with which an edge would refuse the request. */

@@ -10,6 +10,13 @@ import type { Visit } from "./visit.ts";
 
 /** `alt-svc` names ports of the cluster, which no other origin has. */
 const OF_THE_CLUSTER = ["alt-svc"];
+/** Matches the URLs in the headers other than `Location` that clients follow. The realm of `Digest` is part of its hash. */
+const FOLLOWED_URLS = {
+  link: /(?<=<)[^<>]+(?=>)/g,
+  "content-location": /.+/g,
+  refresh: /(?<=^[\d.]+[;, ]+(url ?= ?)?['"]?)https?:[^'"]+/gi,
+  "www-authenticate": /(?<=\bbearer realm=")[^"]+/gi,
+};
 
 /** Brings a redirect back to the visitor's host, prefix and scheme. */
 export function repairedRedirect(given: string, { endpoint, visit, service }: Mapping): string | null {
@@ -95,8 +102,18 @@ function relocatedToRoot(location: string, endpoint: string, visit: Visit): stri
 /** Removes what belongs to the endpoint from the headers and the cookies. */
 export function atOwnOrigin(headers: AnswerHeaders, { visit, endpoint }: Mapping): void {
   rescope(headers, OF_THE_CLUSTER, (cookies) => cookiesAtRoot(cookies, endpointOf(endpoint).base));
+  for (const [name, urls] of Object.entries(FOLLOWED_URLS)) {
+    const given = headers.get(name);
+    const moved = given?.replace(urls, (url) => linkAtVisitor(url, endpoint, visit));
+    if (moved && moved !== given && !hasLostBytes(moved)) headers.set(name, moved);
+  }
   // A cache must not show this page, which has no sandbox, at the edge's own origin.
   if (visit.mayPassCache) headers.append("vary", ORIGIN_HEADER);
+}
+
+/** A client would take its credentials past the Worker, to an address that it may not even reach. */
+function linkAtVisitor(url: string, endpoint: string, visit: Visit): string {
+  return atSite(withoutUsualPort(url, endpoint, visit), endpoint, visit, "") ?? url;
 }
 
 /** Removes the endpoint's own path and host from cookies. Returns null if none has them, which keeps every byte. */

@@ -96,6 +96,18 @@ export const DIFFERENCES: readonly { readonly reason: string; readonly rows: rea
     ],
   },
   {
+    reason: "An application builds URLs from Host. A site can send its own, but mpreg.fetch always names the endpoint.",
+    rows: [
+      {
+        exchange: "link to the next page",
+        fetch: '<https://plain.shop.example/a?page=2>; rel="next", <https://other.example/>; rel=help',
+      },
+      { exchange: "link to a token", fetch: 'Bearer realm="https://plain.shop.example/v2/token",service="registry"' },
+      { exchange: "link to the content", fetch: "https://plain.shop.example/a" },
+      { exchange: "link for a refresh", fetch: "0; URL=https://plain.shop.example/a" },
+    ],
+  },
+  {
     reason:
       "Only a region's script has the entrypoint that can read a Location which is not UTF-8. A site leaves it as it is.",
     rows: [{ exchange: /café(, again)?$/, field: "visitor's location", fetch: /\.shop\.example\/caf%E9$/ }],

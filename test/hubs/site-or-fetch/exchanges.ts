@@ -177,11 +177,11 @@ const ANSWERS: Exchanges = {
 };
 
 /** `OWN` stands for the endpoint's host and port, `PORT` for that port, and `SHOWN` for the visitor's host. */
-function redirecting(location: string, status = 302): Exchange {
+function redirecting(location: string, status = 302, header = "location"): Exchange {
   const answer = (response: ServerResponse, { request: { headers, socket } }: Received): unknown => {
     const names = { OWN: headers.host, PORT: socket.localPort, SHOWN: headers["x-forwarded-host"] };
     const filled = location.replace(/OWN|PORT|SHOWN/g, (name) => String(names[name as keyof typeof names]));
-    return response.writeHead(status, { location: filled }).end();
+    return response.writeHead(status, { [header]: filled }).end();
   };
   return { path: "/cart?step=2", status, answer };
 }
@@ -216,6 +216,20 @@ const REDIRECTS: Exchanges = {
     ["http://OWN/base/a", "http://OWN/base", "/basement", "/base/a", "http://SHOWN/base/a", "http://OWN/a"],
     (to) => [`from an endpoint with a path to ${to}`, { ...redirecting(to), kind: "based" }],
   ),
+};
+
+const LINKS: Exchanges = {
+  "to the next page": redirecting(
+    '<https://OWN/a?page=2>; rel="next", <https://other.example/>; rel=help',
+    200,
+    "link",
+  ),
+  "to a token": redirecting('Bearer realm="https://OWN/v2/token",service="registry"', 401, "www-authenticate"),
+  "to the content": redirecting("http://OWN/a", 200, "content-location"),
+  "for a refresh": redirecting("0; URL=http://OWN/a", 200, "refresh"),
+  "in a digest's realm": redirecting('Digest realm="http://OWN/", nonce="1"', 401, "www-authenticate"),
+  "to another port": redirecting("<http://localhost:1/a>; rel=next, </a>; rel=preload", 200, "link"),
+  "beside Latin-1": redirecting('<http://OWN/a>; title="café"', 200, "link"),
 };
 
 function body(bytes: Buffer, headers: OutgoingHttpHeaders, hasLength: boolean, status = 200): Exchange {
@@ -351,6 +365,7 @@ export const EXCHANGES: Exchanges = {
   ...named("upload", UPLOADS),
   ...named("answer", ANSWERS),
   ...named("redirect", REDIRECTS),
+  ...named("link", LINKS),
   ...named("body", BODIES),
   ...named("program meets", FAULTS),
   ...named(
