@@ -15,8 +15,9 @@ const BUFFERED_BYTES = 64 * 1_024;
 const KEPT_BYTES = 1_024 * 1_024;
 const ENDS_WITHIN_MS = 5_000;
 
-export async function keepBody(request: Request, signal: AbortSignal): Promise<KeptBody> {
+export async function keepBody(request: Request, signal: AbortSignal, isEmpty: boolean): Promise<KeptBody> {
   const { body } = request;
+  if (isEmpty) return { body: null, signal };
   if (request.bodyUsed) throw new TypeError("the request's body has been read: read that of request.clone() instead");
   const length = Number(request.headers.get("content-length") ?? Number.NaN);
   if (body === null || length > KEPT_BYTES) return { body, signal };
@@ -33,18 +34,6 @@ export async function keepBody(request: Request, signal: AbortSignal): Promise<K
   // A request that a program has made from a text states no length, but is complete at once.
   const whole = await within(0, kept);
   return whole ? { body: whole, signal } : { ...guarded(first.getReader(), signal), again };
-}
-
-/** A gateway from HTTP/2 may give a GET an empty body. */
-export async function isEmpty({ body }: Request): Promise<boolean> {
-  const part = body?.getReader().read();
-  return (
-    !part ||
-    part.then(
-      ({ done }) => done,
-      () => false,
-    )
-  );
 }
 
 /** workerd ends a broken stream cleanly. Without a length, the service would take a part for the whole. */

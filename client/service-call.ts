@@ -1,8 +1,9 @@
 /** `mpreg.fetch`, which calls a service through the proxy of an edge (CLIENT-6). */
+import { limitCodings } from "../lib/http/codings.ts";
 import { changeable } from "./changeable-response.ts";
 import { problemOf } from "./errors.ts";
 import type { Failover, SendOptions } from "./failover.ts";
-import { isEmpty, type KeptBody, keepBody } from "./kept-body.ts";
+import { keepBody } from "./kept-body.ts";
 import { isRead } from "./retry.ts";
 import { dataCentreHint, positionOf } from "./route.ts";
 import { IS_BROWSER, IS_WORKER } from "./runtime.ts";
@@ -21,8 +22,6 @@ export interface ServiceMethods {
 /** These describe the visitor's connection, or are this client's to set. */
 const NOT_FORWARDED =
   /^(?:host|connection|keep-alive|transfer-encoding|expect|x-mpreg-(?:authorization|origin|position|client-address))$/;
-/** These stay even if the visitor's `Connection` names them. */
-const READ_BY_EDGE = /^(?:upgrade|content-length|cf-connecting-ip)$/;
 /** As in the Fetch standard. */
 const MAX_REDIRECTS = 20;
 
@@ -55,9 +54,7 @@ async function forward(
   redirect: Request["redirect"],
   added: RequestInit = {},
 ): Promise<Response> {
-  const ofConnection = (headers.get("connection") ?? "").toLowerCase().split(/\s*,\s*/);
-  for (const name of [...headers.keys()])
-    if (NOT_FORWARDED.test(name) || (ofConnection.includes(name) && !READ_BY_EDGE.test(name))) headers.delete(name);
+  for (const name of [...headers.keys()]) if (NOT_FORWARDED.test(name)) headers.delete(name);
   limitCodings(headers, request);
   const position = positionOf(request);
   if (position) headers.set("x-mpreg-position", `${position.lat},${position.lon}`);
@@ -67,11 +64,20 @@ async function forward(
   else headers.delete("cf-connecting-ip");
   if (redirect === "manual") headers.set("x-mpreg-origin", new URL(request.url).origin);
   for (const [name, value] of inUtf8(added.headers)) headers.set(name, value);
-  const hasNoBody = ["GET", "HEAD"].includes(request.method);
-  // A server may hand over such a request with a body, but no `fetch` can send it on.
-  if (hasNoBody && !(await isEmpty(request))) return bodyUnexpected(request.method);
-  const given = added.signal ?? request.signal;
-  const { body, again, signal }: KeptBody = hasNoBody ? { body: null, signal: given } : await keepBody(request, given);
+  const hasNoBody = /^(GET|HEAD)$/.test(request.method);
+  // No `fetch` can send on such a body, so the client answers as an edge would. A gateway from HTTP/2 may add an empty one.
+  if (hasNoBody && (await request.body?.getReader().read())?.value) {
+    const [code, status] = ["body_unexpected", 400];
+    const problem = {
+      type: `urn:mpreg:problem:${code}`,
+      title: "Bad request",
+      status,
+      detail: `A ${request.method} request cannot have a body. Remove the body, or use POST.`,
+      code,
+    };
+    return Response.json(problem, { status, headers: { "content-type": "application/problem+json" } });
+  }
+  const { body, again, signal } = await keepBody(request, added.signal ?? request.signal, hasNoBody);
   const init = {
     method: request.method,
     headers,
@@ -85,47 +91,11 @@ async function forward(
   return orPage(await callService(edges, path, init as RequestInit, { isForwarded: true, bodyAgain: again }));
 }
 
-/**
- * Cloudflare gives a Worker `Accept-Encoding: br, gzip`, whatever the visitor has sent, and decodes the response afterwards.
- * Nobody can decode a range of a compressed file, so the service may use only the codings that the visitor accepts too.
- */
-function limitCodings(headers: Headers, request: Request): void {
-  const theirs = (request as { cf?: Record<string, unknown> }).cf?.clientAcceptEncoding;
-  const given = headers.get("accept-encoding");
-  if (typeof theirs !== "string" || given === null) return;
-  const accepted = theirs
-    .toLowerCase()
-    .match(/(?<=^|,)[^,;]+(?=,|$|;(?!\s*q=0(\.0*)?\s*(,|$)))/g)
-    ?.map((it) => it.trim());
-  const shared = given.split(/\s*,\s*/).filter((coding) => accepted?.includes(coding));
-  headers.set("accept-encoding", shared.join(", ") || "identity");
-}
-
-/** The problem with which an edge would refuse the request. */
-function bodyUnexpected(method: string): Response {
-  const problem = {
-    type: "urn:mpreg:problem:body_unexpected",
-    title: "Bad request",
-    status: 400,
-    detail: `A ${method} request cannot have a body. Remove the body, or use POST.`,
-    code: "body_unexpected",
-  };
-  return Response.json(problem, { status: 400, headers: { "content-type": "application/problem+json" } });
-}
-
 /** An edge that cannot serve a browser adds a page to its problem, for the case that no other edge can either. */
 async function orPage(response: Response): Promise<Response> {
   if (response.status !== 503 || response.headers.has("x-mpreg-attempts")) return response;
-  const { page, code } = await problemOf(response.clone());
-  if (typeof page !== "string") return response;
-  const headers = {
-    "content-type": "text/html; charset=utf-8",
-    "cache-control": "no-store",
-    "retry-after": "10",
-    "x-mpreg-attempts": "0",
-    "x-mpreg-error": code,
-  };
-  return new Response(page, { status: 503, headers });
+  const { page, page_headers: headers } = await problemOf(response.clone());
+  return typeof page === "string" ? new Response(page, { status: 503, headers: headers as HeadersInit }) : response;
 }
 
 async function callService(

@@ -23,7 +23,7 @@ export class Attempt<A extends Answer> {
   /** Resolves when the response headers arrive or the attempt fails. Never rejects. */
   readonly ended: Promise<Ended<A>>;
   /** True if this isolate has ejected the endpoint. */
-  isTrial = false;
+  testsEjection = false;
   /** For the request's `Trail`. An attempt ends with either a status or a failure. */
   status: number | null = null;
   failure: Ending | null = null;

@@ -59,14 +59,14 @@ export interface Choice extends Ranking, Circumstances {
   /** The namespace whose own retry budget pays. */
   readonly budgetOf?: string | undefined;
   /** True if the first endpoint gets a read only as a test, so that the next one repeats it after any error. */
-  readonly isTrial?: boolean;
+  readonly beginsWithTrial?: boolean;
   /** Without it, a read is hedged after a fixed time, and the first response wins. */
   readonly hedging?: Hedging | undefined;
   /** Called after each attempt, unless the client has disconnected. */
   judged?(target: Target, how: AttemptEnd): void;
 }
 
-export type Waiting = Pick<Attempt<Answer>, "target" | "key" | "askedAt" | "isTrial">;
+export type Waiting = Pick<Attempt<Answer>, "target" | "key" | "askedAt" | "testsEjection">;
 
 export interface Hedging {
   /** The time until `isDue` is asked next. A `hedgeAfter` of the limits replaces it. */
@@ -143,7 +143,7 @@ export async function firstAnswer<A extends Answer>(
     asked.push(target.cluster_id);
     const attempt = new Attempt(target, send, now(), transport.control?.());
     const trialMs = outliers.asked(attempt.key, attempt.askedAt, choice.visitor);
-    attempt.isTrial = trialMs !== null;
+    attempt.testsEjection = trialMs !== null;
     if (trialMs !== null && !hedging) hedgeAfterMs = trialMs;
     const isGuest = spilledFrom !== undefined && asked.length === 1;
     const ticket = queues?.sent(target, choice.spillable?.page ?? "", isGuest, attempt.askedAt);
@@ -208,12 +208,14 @@ export async function firstAnswer<A extends Answer>(
         return { target: attempt.target, attempts: 1, tried: asked, ending: "answered", answer, judgeEnd, spilledFrom };
       const [open] = running;
       running = running.filter((other) => other !== attempt);
-      if (answer && open && open !== attempt && ended.ending !== "failed" && ended.ending !== "unsent" && !held) {
-        if (hedging?.outranks(open, answer)) held = { attempt, answer };
-        if (held) continue;
+      const isFinal = ended.ending === "answered" || ended.ending === "erred";
+      if (answer && isFinal && open && open !== attempt && hedging?.outranks(open, answer)) {
+        if (held) transport.discard(answer);
+        held ??= { attempt, answer };
+        continue;
       }
       if (mayRepeat(method, ended.ending) && ended.ending !== "timeout") release();
-      const isTrial = choice.isTrial === true && asked.length === 1;
+      const isTrial = choice.beginsWithTrial === true && asked.length === 1 && attempt.target === choice.named[0];
       if (ended.ending === "unsent") unsent += 1;
       if (call.isAnsweredOnce && !isTrial && answer && !isOfCloudflare(answer)) isAnswered = true;
       const next = decide(DECISIONS.retry, {

@@ -48,6 +48,8 @@ export type BodyEnd = "complete" | "cut" | "stalled" | "abandoned" | "left";
 
 /** No application knows this path, so a request for it has no effect. */
 export const PROBE_PATH = { rest: ".well-known/mpreg-probe", search: "" };
+/** A probe has these headers of its request. Without them, Django takes it for an attack and mails its admins. */
+export const PROBE_HEADERS = ["x-forwarded-host", "x-forwarded-proto"];
 /** A probe is given up after this time. */
 export const PROBE_TIMEOUT_MS = 10_000;
 

@@ -41,7 +41,7 @@ export class VisitChoice implements Choice {
   readonly isLastResort: boolean;
   readonly keepsFirst: boolean;
   readonly trial: Trial;
-  readonly isTrial: boolean;
+  readonly beginsWithTrial: boolean;
   readonly budgetOf: string | undefined;
   readonly hedging: SlowRead | undefined;
   readonly #context: VisitContext;
@@ -88,7 +88,7 @@ export class VisitChoice implements Choice {
       : (kept ? doubt?.failsAll : doubt?.state === "failing" || isDoubted(doubt))
         ? "doubted"
         : null;
-    this.isTrial =
+    this.beginsWithTrial =
       !lead && this.#isRepeatable && isDoubted(doubt) && open.some((other) => !isDoubted(this.#cautionOf(other)));
     this.named = lead ? [lead, ...open.filter((each) => !isSameEndpoint(each, lead))] : open;
     this.keepsFirst = kept
@@ -187,8 +187,7 @@ export class VisitChoice implements Choice {
       health.sampler.notePassed(passed[0], Date.now());
     const trial =
       isWanted &&
-      (passed.find((each) => this.#tries(each)) ??
-        unranked.find((each) => this.#isOpen(each) && (isFine(each) || this.#tries(each))));
+      (passed.find((each) => this.#tries(each)) ?? unranked.find((each) => this.#isOpen(each) && this.#tries(each)));
     const lead = trial || (passed[0] && this.#cautionOf(passed[0])?.spreads && this.#spread(all.slice(1)));
     if (lead) return [lead, ...open.filter((each) => !isSameEndpoint(each, lead))];
     return open.length > 0 || this.#hasAnswer ? open : found;
@@ -244,8 +243,10 @@ export class VisitChoice implements Choice {
 
   /** A visitor who may have a session gets the same number between 0 and 1 with each request. Others get null. */
   #steadyDraw(subject: string): number | null {
-    const mayHaveSession = this.#session !== null || this.#context.visit.headers.get("cookie");
-    return mayHaveSession ? hash32(`${stickyKeyOf(this.#context.visit)} ${subject}`) / 2 ** 32 : null;
+    const { visit, source } = this.#context;
+    const hasCookie = this.#session !== null || visit.headers.get("cookie");
+    const key = source.spillable?.sticky ?? (hasCookie ? stickyKeyOf(visit) : null);
+    return key ? hash32(`${key} ${subject}`) / 2 ** 32 : null;
   }
 
   #orLastResorts(found: Target[]): Target[] {

@@ -43,11 +43,14 @@ export function pageOrProblem(refusal: VisitRefusal): Page | ProblemAnswer {
   const { status, problem } = answer;
   // A refused token is a mistake in the Worker, whose developer needs the detail.
   if (!problem || !acceptsHtml(visit) || status === 401 || status === 403) return answer;
-  const page = errorPage(refusal);
+  const page = marked(errorPage(refusal), problem, source.trail);
   // A client tries its next edge only after the problem itself. It shows the page if none is left.
   if (source.trail.attempts.length === 0 && isFaultOfEdge(problem, problem.extra?.reached))
-    return { ...answer, problem: { ...problem, extra: { ...problem.extra, page: page.text } } };
-  return marked(page, problem, source.trail);
+    return {
+      ...answer,
+      problem: { ...problem, extra: { ...problem.extra, page: page.text, page_headers: page.headers } },
+    };
+  return page;
 }
 
 /** Without the attempts, a client would take the page for that of a gateway, and leave an edge that works. */

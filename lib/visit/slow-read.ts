@@ -16,7 +16,7 @@ import { kindOf } from "./visit.ts";
 
 /** The first probe leaves after this time. With its answer and a peer's page, a visitor loses less than a second. */
 const PROBE_AFTER_MS: DurationMs = 500;
-/** A probe gets this time for its answer, besides the way and the service's usual time. */
+/** A probe gets this time for its answer, plus the round trip and the service's usual time. */
 const PROBE_MS: DurationMs = 200;
 /** How often a read that keeps waiting checks whether its cluster has failed meanwhile. */
 const RECONSIDER_MS: DurationMs = 2_000;
@@ -32,7 +32,7 @@ const probedAt = new WeakMap<Outliers, BoundedMap<string, Millis>>();
 interface Chosen {
   readonly named: readonly Target[];
   /** True if the first of `named` is doubted. */
-  readonly isTrial: boolean;
+  readonly beginsWithTrial: boolean;
   readonly hasAffinity: boolean;
   /** Whether the visitor's cookie names the endpoint. */
   holdsSession(target: Target): boolean;
@@ -49,6 +49,8 @@ export class SlowRead implements Hedging {
   readonly #choice: Chosen;
   /** The probe that was sent for this attempt, and how long the attempt had waited by then. */
   #probed: { readonly slow: Waiting; readonly sentAt: Millis; readonly afterMs: DurationMs } | undefined;
+  /** The attempt whose endpoint has been reported. */
+  #reported: Waiting | undefined;
 
   constructor(context: VisitContext, read: Read, choice: Chosen) {
     this.#context = context;
@@ -70,45 +72,65 @@ export class SlowRead implements Hedging {
 
   isDue(slow: Waiting, waitedMs: DurationMs): boolean {
     const { service, rules, source } = this.#context;
-    const { target } = slow;
-    const holdsSession = this.#choice.holdsSession(target);
-    const health = healthOf(source);
-    const isTrial = this.#isTrial(slow);
-    // A long poll would cause a probe each time. The probe of an overloaded endpoint waits in its queue.
-    const mayProbe =
-      this.#read.transport.probe &&
-      (rules.hedgesSignedIn || !holdsSession) &&
-      !this.#isSlowByNature &&
-      !health.endpoints.cautioned.some(({ isOverloaded }) => isOverloaded);
-    const isSilent =
-      waitedMs >= this.#firstProbeMs && (isTrial || (mayProbe === true && this.#isSilent(slow, waitedMs)));
-    if (waitedMs >= RECONSIDER_MS && !this.#isSlowByNature) health.keepFresh();
-    const mayBeDown = mayProbe ? isSilent && !isTrial : !this.#hasResponded(slow) && !this.#isSlowByNature;
-    if (mayBeDown && waitedMs >= RECONSIDER_MS && waitedMs < 2 * RECONSIDER_MS) health.reportUnreachable(target);
+    const isSilent = this.#watch(slow, waitedMs);
     return decide(DECISIONS.hedgeVisitor, {
-      isSilent: isSilent && (!holdsSession || waitedMs >= SESSION_SILENCE_MS),
+      isSilent: isSilent && (!this.#choice.holdsSession(slow.target) || waitedMs >= SESSION_SILENCE_MS),
       isSignedIn: this.#read.isAnsweredOnce === true,
       hedgesSignedIn: rules.hedgesSignedIn,
-      isCutOff: health.isCutOff,
+      isCutOff: healthOf(source).isCutOff,
       isOverdue: waitedMs >= service.limits.timeoutMs / 2,
-      isKept: this.#choice.isKept(target),
+      isKept: this.#choice.isKept(slow.target),
       hasAffinity: this.#choice.hasAffinity,
     });
   }
 
-  outranks(open: Waiting, { status }: Answer): boolean {
-    const { target, askedAt } = open;
+  outranks(open: Waiting, answer: Answer): boolean {
     const { service, source } = this.#context;
-    // A peer that lacks the session sends the visitor to its login.
-    const isWorse = status >= (this.#read.isAnsweredOnce ? 300 : 500) && status !== NOT_MODIFIED;
-    const isLost = (): boolean => healthOf(source).isCutOff && Date.now() - askedAt >= service.limits.timeoutMs / 2;
-    return isWorse && !this.#isTrial(open) && this.#choice.isKept(target) && !(this.#isUnanswered && isLost());
+    if (!this.#mayLackSession(answer) || this.#isTrial(open)) return false;
+    const waitedMs = Date.now() - open.askedAt;
+    const isLost = this.#watch(open, waitedMs) && healthOf(source).isCutOff && waitedMs >= service.limits.timeoutMs / 2;
+    return !isLost && this.#choice.isKept(open.target);
+  }
+
+  /** A peer that does not know the visitor refuses the read, redirects it to a login, or replaces the session's cookie. */
+  #mayLackSession({ status, headers }: Answer): boolean {
+    // A session may also be named in the URL.
+    if (status >= 400) return true;
+    if (!this.#read.isAnsweredOnce) return false;
+    const given = this.#context.visit.headers.get("cookie")?.split(/\s*;\s*/) ?? [];
+    // Several `Set-Cookie` lines are joined by commas. The date in an attribute has no `=` after its comma.
+    const set = headers.get("set-cookie")?.match(/(?<=^|,\s*)[^\s=,;]+=[^,;]*/g) ?? [];
+    const replaces = (pair: string): boolean =>
+      !given.includes(pair) && given.some((own) => own.startsWith(pair.slice(0, pair.indexOf("=") + 1)));
+    return (status >= 300 && status !== NOT_MODIFIED) || set.some(replaces);
+  }
+
+  /** Probes the endpoint, has it checked, and asks for the hubs' findings, as far as that is due. Returns whether it is silent. */
+  #watch(slow: Waiting, waitedMs: DurationMs): boolean {
+    const { rules, source } = this.#context;
+    const health = healthOf(source);
+    // A long poll would cause a probe each time.
+    if (this.#isSlowByNature) return false;
+    // The probe of an overloaded endpoint would wait in its queue.
+    const mayProbe =
+      this.#read.transport.probe !== undefined &&
+      (rules.hedgesSignedIn || !this.#choice.holdsSession(slow.target)) &&
+      !health.endpoints.cautioned.some(({ isOverloaded }) => isOverloaded);
+    const isSilent =
+      waitedMs >= this.#firstProbeMs && (this.#isTrial(slow) || (mayProbe && this.#isSilent(slow, waitedMs)));
+    if (waitedMs < RECONSIDER_MS) return isSilent;
+    if (this.#reported !== slow && (mayProbe ? isSilent : waitedMs < 2 * RECONSIDER_MS && !this.#hasResponded(slow))) {
+      this.#reported = slow;
+      health.reportUnreachable(slow.target);
+    }
+    health.keepFresh();
+    return isSilent;
   }
 
   /** A session stays with an endpoint that only this isolate has ejected. */
-  #isTrial({ target, isTrial }: Waiting): boolean {
+  #isTrial({ target, testsEjection }: Waiting): boolean {
     const choice = this.#choice;
-    return (isTrial && !choice.holdsSession(target)) || (choice.isTrial && target === choice.named[0]);
+    return (testsEjection && !choice.holdsSession(target)) || (choice.beginsWithTrial && target === choice.named[0]);
   }
 
   /** Probes again whenever the wait has grown fourfold, because an endpoint may also stop during a slow request. */
@@ -159,7 +181,7 @@ export class SlowRead implements Hedging {
   }
 
   /** An application may render a page for the probe's path too. */
-  #probeMs({ expected_latency_ms: wayMs = 0 }: Target): DurationMs {
-    return PROBE_MS + 2 * (wayMs ?? 0) + 1.5 * this.#usualMs;
+  #probeMs({ expected_latency_ms: latencyMs = 0 }: Target): DurationMs {
+    return PROBE_MS + 2 * (latencyMs ?? 0) + 1.5 * this.#usualMs;
   }
 }

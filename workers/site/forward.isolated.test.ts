@@ -172,7 +172,8 @@ describe("a slow read", () => {
     [401, "session=1", "a"],
     [302, "session=1", "a"],
     [500, "", "a"],
-    [404, "", "b"],
+    [404, "", "a"],
+    [302, "", "b"],
     [200, "session=1", "b"],
   ])(
     "if its hedge gets %i with the cookie '%s', the visitor gets the answer of %s",
@@ -184,6 +185,42 @@ describe("a slow read", () => {
       expect(world.calls).toContain("b");
     },
   );
+
+  test.each([
+    ['sessionid=""; expires=Thu, 01 Jan 1970 00:00:00 GMT', "a"],
+    ["seen=1; expires=Thu, 01 Jan 2099 00:00:00 GMT, sessionid=new; Path=/", "a"],
+    ["sessionid=1; Max-Age=3600", "b"],
+    ["seen=1; Path=/; sessionid=attribute", "b"],
+  ])("if its hedge sets the cookie %s, the visitor gets the answer of %s", async (cookie, expected) => {
+    const world = await nearAndFar();
+    world.does.a = (request) => (isProbe(request) ? new Response() : answerAfter(20_000, new Response("a")));
+    world.does.b = () => new Response("b", { headers: { "set-cookie": cookie } });
+    expect(await world.read("/", { cookie: "theme=dark; sessionid=1" })).toBe(expected);
+  });
+
+  test("its probe names the site, and has nothing of the visitor", async () => {
+    const world = await nearAndFar();
+    world.does.a = (request) => (isProbe(request) ? new Response() : answerAfter(1_000, new Response("a")));
+    await world.visit("/", { cookie: "session=1" });
+    expect([...world.received.request.headers.keys()]).toEqual(["user-agent", "x-forwarded-host", "x-forwarded-proto"]);
+  });
+
+  test("a read whose hedge has lost has its silent cluster checked, and takes that answer once the check fails", async () => {
+    const world = await nearAndFar();
+    world.hubsDo(async (request) => {
+      const answer = world.region.answer(await request.json());
+      if (world.region.reported.includes("a")) world.put("a", CRITICAL);
+      return Response.json({ ...answer, proxy: { ...answer.proxy, protect_visits: true } });
+    });
+    await world.update();
+    await world.pass(20_000);
+    await world.visit();
+    world.does.a = hangs;
+    world.does.b = () => new Response("b", { status: 404 });
+    const before = Date.now();
+    expect(await world.read("/", { cookie: "session=1" })).toBe("b");
+    expect(Date.now() - before).toBeLessThan(8_000);
+  });
 
   test("the hedge's 401 counts if the first connection then breaks, but not if it times out", async () => {
     const world = await nearAndFar();

@@ -214,7 +214,7 @@ const consensus = group({
   }),
 });
 
-/** With a check every 30 s, a copy that has restarted then has its visitors back within a minute. */
+/** With a check every 30 s, a copy that has restarted then has its traffic back within a minute. */
 const PROTECTED_RAMP_UP_MS = 20_000;
 
 const registry = group({

@@ -31,7 +31,7 @@ interface Level {
   readonly since: Millis;
 }
 
-/** One service. Its endpoints have any names. */
+/** The shares of one service's endpoints, by their keys. */
 export class Overload {
   readonly #levels = new Map<string, Level>();
   #steppedAt: Millis = -Infinity;
@@ -59,8 +59,9 @@ export class Overload {
   /** Whether samples arrive at least twice as fast as usual, beyond chance. */
   get isSurging(): boolean {
     const watchedMs = RATES.usualMs * -Math.expm1(-Math.abs(this.#countedAt - this.#countedSince) / RATES.usualMs);
-    const expected = (this.#counts.usual * RATES.presentMs) / Math.max(RATES.presentMs, watchedMs);
-    return this.#counts.present > 2 * expected + 3 * Math.sqrt(expected + 1);
+    const { present, usual } = this.#counts;
+    const expected = (Math.max(0, usual - present) * RATES.presentMs) / Math.max(RATES.presentMs, watchedMs);
+    return present > 2 * expected + 3 * Math.sqrt(expected + 1);
   }
 
   /** True during an overload, and for a while afterwards. */

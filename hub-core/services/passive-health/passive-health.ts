@@ -110,8 +110,8 @@ export class PassiveHealth {
 
   /** Returns nothing if all endpoints work and are quick. */
   findings(now: Millis): Findings {
-    if (!this.#usual.isCurrent && Math.abs(now - this.#usual.at) >= SUM_UP_EVERY_MS)
-      this.#usual = { at: now, isCurrent: true, times: usualTimesOf(this.#watched.values()) };
+    if (Math.abs(now - this.#usual.at) >= (this.#usual.isCurrent ? WINDOW_MS : SUM_UP_EVERY_MS))
+      this.#usual = { at: now, isCurrent: true, times: usualTimesOf([...this.#watched.values()], now) };
     const cautions = this.#cautions(now);
     const { times } = this.#usual;
     return { ...(cautions.length > 0 && { cautions }), ...(times.length > 0 && { usual_times: times }) };

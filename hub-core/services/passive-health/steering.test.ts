@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { hash32 } from "../../base/random.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../catalog/routing/testing/memory-catalog.ts";
 import { TrafficOutbox } from "../traffic/batches.ts";
-import { MAX_SAMPLES, type Sample } from "../traffic/samples.ts";
+import { MAX_SAMPLES, type Sample, SUSPICION_MS } from "../traffic/samples.ts";
 import { Judge } from "./judge.test-helper.ts";
 import { MAX_VERDICTS } from "./records.ts";
 
@@ -53,7 +53,7 @@ function service(catalog = catalogOf({ default: ["a", "b", "c"] })) {
   const findings = () => judge.health.findings(now);
   const cautionOf = (cluster: string) => findings().cautions?.find((each) => each.cluster === cluster);
   play(40, { a: 200 });
-  return { judge, play, findings, cautionOf };
+  return { judge, play, findings, cautionOf, now: () => now };
 }
 
 test("a quick and healthy service adds nothing to a sync", () => {
@@ -137,6 +137,23 @@ test("PASSIVE-13: in a surge, the share follows the queue, and nobody is ejected
   expect(cautionOf("a")?.share).toSatisfy((share: number) => share > 0.25 && share < 0.45);
   play(50, { a: 200, b: 300, c: 300 });
   expect([cautionOf("a"), judge.published]).toEqual([undefined, []]);
+});
+
+test("PASSIVE-13: the share of a long overload never looks forgotten to a proxy", () => {
+  const { play, cautionOf, now } = service();
+  play(3, { a: 800 }, { rate: 20 });
+  play(2, { a: 2_500 }, { rate: 20 });
+  for (let round = 0; round < 20; round++) for (const a of [200, 900, 900]) play(5, { a, b: 300, c: 300 }, { rate: 4 });
+  expect(cautionOf("a")).toMatchObject({ isOverloaded: true });
+  expect(now() - (cautionOf("a")?.changedAt ?? 0)).toBeLessThan(SUSPICION_MS);
+});
+
+test("PASSIVE-12: a slow copy that was replaced no longer counts", () => {
+  const { play, findings } = service();
+  play(10, { a: 5_000, b: 5_000, c: 5_000 });
+  expect(findings().usual_times).toMatchObject([{ areAllSlow: true }]);
+  play(320, { b: 200 }, { rate: 1 });
+  expect(findings().usual_times).toBeUndefined();
 });
 
 test("PASSIVE-13: a copy that stays slow with fewer visitors is ejected in spite of a surge", () => {

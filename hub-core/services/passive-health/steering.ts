@@ -5,7 +5,7 @@
 
 import { BoundedMap } from "../../base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { type Caution, type EndpointName, LATE_MS, type Sample } from "../traffic/samples.ts";
+import { type Caution, type EndpointName, LATE_MS, type Sample, SUSPICION_MS } from "../traffic/samples.ts";
 import type { Judged } from "./history.ts";
 import { Overload } from "./overload.ts";
 import { returnedAfter, rounded, Share, trialsAfter } from "./share.ts";
@@ -149,9 +149,10 @@ export class Steering {
       if (share.isOver(now) && !this.#doubtOf(key)) this.#shares.delete(key);
       else if (share.at(now, now, now).share < 1) add(key, share.cutAt, {});
     }
+    // A proxy drops a share that seems to be forgotten.
     for (const overload of this.#overloads.values())
       for (const [key, { share, since }] of overload.shares(now))
-        add(key, since, { share: rounded(share), spreads: true, isOverloaded: true });
+        add(key, Math.max(since, now - SUSPICION_MS / 2), { share: rounded(share), spreads: true, isOverloaded: true });
     return found;
   }
 

@@ -1,7 +1,8 @@
 /** Sums up how long the requests of each service usually take, so that edges take no slow page for a fault (PASSIVE-12). */
 
-import type { DurationMs } from "../../base/types.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
 import { LATE_MS, type UsualTimes } from "../traffic/samples.ts";
+import { WINDOW_MS } from "./history.ts";
 import { byNamespace, serviceOf, type Watched } from "./watched.ts";
 
 /** A proxy that knows nothing about a service expects its responses within twice this time. */
@@ -9,9 +10,10 @@ const QUICK_MS: DurationMs = 250;
 const MAX_SERVICES = 32;
 const MAX_SLOW_KINDS = 8;
 
-/** Quick services are left out. */
-export function usualTimesOf(endpoints: Iterable<Watched>): UsualTimes[] {
-  const services = Map.groupBy(endpoints, ({ name }) => serviceOf(name)).values();
+/** Quick services are left out, and so are endpoints without recent samples. */
+export function usualTimesOf(endpoints: readonly Watched[], now: Millis): UsualTimes[] {
+  const current = endpoints.filter(({ sampledAt = 0 }) => Math.abs(now - sampledAt) < WINDOW_MS);
+  const services = Map.groupBy(current, ({ name }) => serviceOf(name)).values();
   const slow = [...services].flatMap((all): UsualTimes[] => {
     const byKind = Map.groupBy(
       all.flatMap(({ history }) => history.times),
@@ -21,8 +23,10 @@ export function usualTimesOf(endpoints: Iterable<Watched>): UsualTimes[] {
       kind,
       ms: medianOf(lists.flatMap(([, times]) => times)),
     }));
-    // While all endpoints are slow, hedges and early reports would only add to the load.
-    const typicalMs = Math.max(medianOf(medians.map(({ ms }) => ms)), ...all.map(({ excusedMs }) => excusedMs ?? 0));
+    // While all endpoints are slow, hedges and early reports would only add to the load. One that is quick ends that.
+    const latest = all.reduce((a, b) => ((b.sampledAt ?? 0) > (a.sampledAt ?? 0) ? b : a));
+    const presentMs = latest.excusedMs ?? 0;
+    const typicalMs = Math.max(medianOf(medians.map(({ ms }) => ms)), presentMs);
     const slowKinds = medians.filter(({ ms }) => ms > 2 * Math.max(QUICK_MS, typicalMs)).map(({ kind }) => kind);
     if (typicalMs <= QUICK_MS && slowKinds.length === 0) return [];
     const { namespace, service } = (all[0] as Watched).name;
@@ -33,7 +37,7 @@ export function usualTimesOf(endpoints: Iterable<Watched>): UsualTimes[] {
         service,
         ms,
         slowKinds: slowKinds.slice(-MAX_SLOW_KINDS),
-        ...(all.some(({ excusedMs }) => (excusedMs ?? 0) >= LATE_MS) && { areAllSlow: true }),
+        ...(presentMs >= LATE_MS && { areAllSlow: true }),
       },
     ];
   });

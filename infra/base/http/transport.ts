@@ -4,6 +4,7 @@ import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import { NO_BODY, type Payload } from "../../../lib/proxy/payload.ts";
 import {
   type BodyEnd,
+  PROBE_HEADERS,
   PROBE_PATH,
   PROBE_TIMEOUT_MS,
   type Sending,
@@ -132,6 +133,7 @@ export class NodeTransport implements Transport<ClusterAnswer> {
       const { sender, host } = this.#routeTo(target, { payload: NO_BODY, fence: undefined, needsProof: false });
       headers.set("Host", host);
       headers.set("User-Agent", USER_AGENT);
+      for (const name of PROBE_HEADERS) for (const value of this.#headers.all(name)) headers.append(name, value);
       const path = upstreamUrl(target.url, PROBE_PATH).slice(endpointOf(target.url).origin.length);
       const exchange = sender.send({ method: "HEAD", path, headers, body: null });
       clock = setTimeout(() => exchange.cancel(), PROBE_TIMEOUT_MS);

@@ -65,6 +65,13 @@ const withoutCookies: Plugin = {
     onLoad({ filter: /hono.dist.utils.cookie\.js$/ }, () => ({ contents: "export let serialize;" })),
 };
 
+/** Only insecure pages lack `crypto.randomUUID`, and a Worker's client needs too few ids to draw them in bulk. */
+const withNativeIds: Plugin = {
+  name: "with-native-ids",
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /random-ids\.ts$/ }, () => ({ contents: "export const randomUuid = () => crypto.randomUUID();" })),
+};
+
 /** It is minified here, because wrangler does not minify by default. wrangler takes over the source map. */
 export const WORKER_CLIENT = {
   ...FOR_ANY_RUNTIME,
@@ -72,7 +79,7 @@ export const WORKER_CLIENT = {
   minify: true,
   lineLimit: 200,
   sourcemap: true,
-  plugins: [withoutCookies],
+  plugins: [withoutCookies, withNativeIds],
 } satisfies BuildOptions;
 
 export async function compileClient(): Promise<void> {

@@ -113,6 +113,11 @@ export const DIFFERENCES: readonly { readonly reason: string; readonly rows: rea
     rows: [{ exchange: /café(, again)?$/, field: "visitor's location", fetch: /\.shop\.example\/caf%E9$/ }],
   },
   {
+    reason:
+      "A visitor's Connection must not remove a header that the Worker has set, and the client cannot tell them apart.",
+    rows: [{ exchange: /^headers /, field: "copy's x-private", site: NONE }],
+  },
+  {
     reason: "Anybody may call /proxy, so a service's request_headers need public: true.",
     rows: [{ exchange: "headers of a service that is not public", field: "copy's x-secret", fetch: NONE }],
   },

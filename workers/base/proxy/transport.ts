@@ -12,6 +12,7 @@ import type { PrivateNetworks } from "../../../lib/proxy/private-networks.ts";
 import type { RequestedPath } from "../../../lib/proxy/requested-path.ts";
 import {
   type BodyEnd,
+  PROBE_HEADERS,
   PROBE_PATH,
   PROBE_TIMEOUT_MS,
   type Sending,
@@ -30,7 +31,6 @@ import { followed } from "./followed.ts";
 export const UNCACHED = { cacheTtlByStatus: { "100-599": -1 } };
 /** Cloudflare gives up connecting after 19 s. A later 522 means that a request was sent and not acknowledged for 90 s. */
 const CONNECTS_WITHIN_MS: DurationMs = 30_000;
-const PROBE = { method: "HEAD", headers: { "user-agent": USER_AGENT }, redirect: "manual" } as const;
 
 export interface Outgoing {
   readonly request: Request;
@@ -124,7 +124,10 @@ export class FetchTransport implements Transport<Response> {
   async #expectConnection(address: string, signal: AbortSignal): Promise<void> {
     const withinMs = this.#outgoing.clusters ? PATIENCE_MS : CONNECTS_WITHIN_MS;
     const isUnsent = await withDeadline(withinMs, async (late) => {
-      const answer = await this.#fetch(address, PROBE_PATH, { ...PROBE, signal: AbortSignal.any([signal, late]) });
+      const answer = await this.#fetch(address, PROBE_PATH, {
+        ...this.#probeInit(),
+        signal: AbortSignal.any([signal, late]),
+      });
       this.discard(answer);
       return endingOf(answer) === "unsent";
     }).catch((error: unknown) => error instanceof Unsent);
@@ -133,13 +136,19 @@ export class FetchTransport implements Transport<Response> {
 
   probe(target: Target): Promise<boolean> {
     return withDeadline(PROBE_TIMEOUT_MS, async (signal) => {
-      const init = { ...PROBE, headers: new Headers(PROBE.headers), body: null, signal };
+      const init = { ...this.#probeInit(), body: null, signal };
       const answer = await (isTunnel(target.url)
         ? sendThroughTunnel(this.#outgoing.tunnels, target, PROBE_PATH, init, false, undefined)
         : this.#fetch(target.url, PROBE_PATH, init));
       this.discard(answer);
       return !isOfCloudflare(answer);
     }).catch(() => false);
+  }
+
+  #probeInit(): { readonly method: string; readonly headers: Headers; readonly redirect: "manual" } {
+    const headers = new Headers([...this.#outgoing.headers].filter(([name]) => PROBE_HEADERS.includes(name)));
+    headers.set("user-agent", USER_AGENT);
+    return { method: "HEAD", headers, redirect: "manual" };
   }
 
   tie(answer: Response, watch: Watch, fence: Fence): Response {

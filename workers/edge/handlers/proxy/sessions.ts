@@ -64,6 +64,8 @@ export function standingAtEdge(
   id: ClusterId,
   ranked: () => readonly Target[],
 ): ClusterStanding {
+  // Only a lease opens a cluster of such a service, and a visit that has one does not ask.
+  if (feature?.rules?.isSingleActive(namespace, service)) return "closed";
   const mirror = sync.held?.mirror;
   // A hub has made the decision.
   if (!mirror?.covers(service)) return "usable";

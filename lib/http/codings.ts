@@ -1,0 +1,17 @@
+/**
+ * Cloudflare gives a Worker `Accept-Encoding: br, gzip`, whatever the visitor has sent, and decodes the response afterwards.
+ * Nobody can decode a range of a compressed file, so the service may use only the codings that the visitor accepts too.
+ */
+export function limitCodings(headers: Headers, { cf }: { readonly cf?: unknown }): void {
+  const theirs = (cf as { readonly clientAcceptEncoding?: string } | undefined)?.clientAcceptEncoding;
+  const given = headers.get("accept-encoding");
+  if (theirs === undefined || given === null) return;
+  const accepted = theirs.toLowerCase().replace(/[^,]*q=0[.0 ]*(,|$)/g, "");
+  headers.set(
+    "accept-encoding",
+    given
+      .match(/br|gzip/g)
+      ?.filter((coding) => accepted.includes(coding))
+      .join(", ") || "identity",
+  );
+}
