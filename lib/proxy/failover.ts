@@ -74,6 +74,8 @@ export interface Hedging {
   isDue(slow: Waiting, waitedMs: DurationMs): boolean;
   /** Whether the client should keep waiting for `open`, although its hedge has got this response. */
   outranks(open: Waiting, answer: Answer): boolean;
+  /** Whether an endpoint that does not know the client might give this response. */
+  mayLackSession(answer: Answer): boolean;
 }
 
 export interface AttemptEnd extends Ended<Answer> {
@@ -203,8 +205,13 @@ export async function firstAnswer<A extends Answer>(
       const judgeEnd = answer?.endsWithStatus
         ? (end: BodyEnd) => judge(attempt, { ending: endingOf(answer, end), answer }, payload, choice, now())
         : undefined;
+      const isTrial = choice.beginsWithTrial === true && asked.length === 1 && attempt.target === choice.named[0];
+      const hasFailedTrial =
+        isTrial &&
+        answer !== null &&
+        (ended.ending === "erred" || (call.isAnsweredOnce === true && hedging?.mayLackSession(answer) === true));
       // The usual case needs no decision.
-      if (ended.ending === "answered" && asked.length === 1)
+      if (ended.ending === "answered" && asked.length === 1 && !hasFailedTrial)
         return { target: attempt.target, attempts: 1, tried: asked, ending: "answered", answer, judgeEnd, spilledFrom };
       const [open] = running;
       running = running.filter((other) => other !== attempt);
@@ -215,15 +222,11 @@ export async function firstAnswer<A extends Answer>(
         continue;
       }
       if (mayRepeat(method, ended.ending) && ended.ending !== "timeout") release();
-      const isTrial = choice.beginsWithTrial === true && asked.length === 1 && attempt.target === choice.named[0];
       if (ended.ending === "unsent") unsent += 1;
       if (call.isAnsweredOnce && !isTrial && answer && !isOfCloudflare(answer)) isAnswered = true;
       const next = decide(DECISIONS.retry, {
         ending: ended.ending,
-        isRepeatable:
-          (mayRepeat(method, ended.ending) || (isTrial && ended.ending === "erred")) &&
-          !isSpent(payload) &&
-          !gone?.aborted,
+        isRepeatable: (mayRepeat(method, ended.ending) || hasFailedTrial) && !isSpent(payload) && !gone?.aborted,
         isHedged: running.length > 0,
         isExhausted: isExhausted(),
         isDown: outliers.isDown(attempt.key),

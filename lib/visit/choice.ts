@@ -21,6 +21,8 @@ import { type HealthSource, healthOf } from "./source.ts";
 import { kindOf } from "./visit.ts";
 
 const MAX_PEERS_TRIED = 32;
+/** Up to this share, only anonymous reads make trials, because the endpoint may lack a visitor's session. */
+const WITHOUT_SIGNED_IN = 0.5;
 
 /** A service that is really down must neither delay every visitor nor use up the early calls of other services. */
 const WAIT_AGAIN_MS: DurationMs = 30_000;
@@ -178,8 +180,9 @@ export class VisitChoice implements Choice {
     // No hub would learn the result of a trial.
     const isWanted = mayTry && health.givesSamples && !health.isCutOff;
     const isFine = (target: Target): boolean => this.#isInShare(target, isWanted);
-    // The router names only one side of a split.
-    const more = found.some(isFine) ? [] : health.rankAtOnce([...than, ...found.map(({ cluster_id }) => cluster_id)]);
+    // The router names only one side of a split. Visitors leave it for a fault, but not for load.
+    const mayStay = found.some((each) => isFine(each) || !isDoubted(this.#cautionOf(each)));
+    const more = mayStay ? [] : health.rankAtOnce([...than, ...found.map(({ cluster_id }) => cluster_id)]);
     const all = [...found, ...more.filter(({ cluster_id }) => !health.isStopped(cluster_id))];
     const open = [...all.filter(isFine), ...all.filter((each) => !isFine(each) && !this.#isEjected(each))];
     const passed = all.slice(0, Math.max(1, all.findIndex(isFine))).filter((each) => !isFine(each));
@@ -238,7 +241,8 @@ export class VisitChoice implements Choice {
     const { endpoints, sampler } = this.#health;
     const caution = this.#cautionOf(target);
     if (!caution || !this.#isRepeatable || endpoints.isSlowByNature(kindOf(visit))) return false;
-    return sampler.admits(`trial ${keyOf(target)}`, trialsOf(caution)) && sampler.takesTrial(target, Date.now());
+    const share = Math.max(0, trialsOf(caution) - (this.#call.isAnsweredOnce ? WITHOUT_SIGNED_IN : 0));
+    return sampler.admits(`trial ${keyOf(target)}`, share) && sampler.takesTrial(target, Date.now());
   }
 
   /** A visitor who may have a session gets the same number between 0 and 1 with each request. Others get null. */

@@ -30,6 +30,8 @@ export class Endpoints {
   readonly unranked: Cautioned[] = [];
   /** The median duration of the service's requests, or 0 if it is short or unknown. */
   readonly usualMs: DurationMs;
+  /** False if no hub would say that the service is overloaded. */
+  readonly isJudged: boolean;
   readonly areAllSlow: boolean;
   readonly #slowKinds: readonly number[];
   /** True if no endpoint has a public address or name. */
@@ -43,6 +45,7 @@ export class Endpoints {
     const cautions = findings.cautions?.filter(isOwn) ?? [];
     const usual = findings.usual_times?.find(isOwn);
     this.usualMs = usual?.ms ?? 0;
+    this.isJudged = findings.usual_times !== undefined;
     this.areAllSlow = usual?.areAllSlow ?? false;
     this.#slowKinds = usual?.slowKinds ?? [];
     const isPublic = ({ url }: Weighted): boolean => !isTunnel(url) && isPublicHost(URL.parse(url)?.hostname ?? "");

@@ -69,10 +69,15 @@ function sourceOf(scene: Scene, visit: Visit, reports: string[]): VisitSource {
   }));
   const health: HealthSource = {
     isCutOff: false,
-    endpoints: new Endpoints({ namespace: "default", service: "web" }, clusters, scene, {
-      mayBePrivate: true,
-      mayBeBare: true,
-    }),
+    endpoints: new Endpoints(
+      { namespace: "default", service: "web" },
+      clusters,
+      { usual_times: [], ...scene },
+      {
+        mayBePrivate: true,
+        mayBeBare: true,
+      },
+    ),
     sampler: new Sampler(),
     rankAtOnce: (than) => outside(ranked, than),
     lastResorts: (than) => outside(scene.lastResorts ?? [], than),
@@ -92,6 +97,7 @@ function sourceOf(scene: Scene, visit: Visit, reports: string[]): VisitSource {
     },
     countBroken: () => void reports.push("broken"),
     givesSamples: true,
+    watchesReads: true,
     hasRoomForSample: () => true,
     sample: () => void reports.push("sample"),
     keep: () => undefined,

@@ -19,7 +19,8 @@ import { kindOf, type Visit, type VisitedService } from "./visit.ts";
 /** Whether the request tests a doubted endpoint, or leaves its session to test a peer. */
 export type Trial = "doubted" | "peer" | null;
 
-const MARKS_MS = [LATE_MS, ...WAITING_MARKS_MS];
+/** The further marks show sooner that a request is slow for its kind. */
+const MARKS_MS = [LATE_MS, 4_000, ...WAITING_MARKS_MS].sort((a, b) => a - b);
 
 /** An attempt that is sampled. */
 interface Followed {
@@ -84,7 +85,7 @@ export class Sampling implements Observer {
       if (ms === undefined) return;
       followed.clock = setTimeout(() => {
         wait(mark + 1, ms);
-        if (ms > WAITING_MARKS_MS[0]) followed.release?.();
+        if (ms >= WAITING_MARKS_MS[1]) followed.release?.();
         if (mayAwaitClient(payload)) return;
         this.#report(followed, "waiting", ms);
         // Cloudflare ends a request silently if its visitor leaves, so an overdue one is reported now.
@@ -110,7 +111,9 @@ export class Sampling implements Observer {
     if (ending === "late" && followed.base.isRepeat && ms < LATE_MS) return;
     if (answer ? isFromCache(answer) : ending !== "unsent" && mayAwaitClient(followed.payload)) return;
     const result = this.#resultOf({ ending, answer });
-    if (ending === "late" && ms < WAITING_MARKS_MS[0]) return this.#reportOvertaken(followed, ms);
+    // A trial's longer wait would pass for the usual time of a long poll.
+    if (ending === "late" && ms < WAITING_MARKS_MS[this.trial ? 1 : 0])
+      return this.#reportOvertaken(followed, Math.min(ms, WAITING_MARKS_MS[0] - 1));
     if (!answer || result !== "served" || !(answer.endsWithStatus || hasFiniteBody(this.#visit.method, answer)))
       return this.#report(followed, result, ms);
     followed.head = { ms, answer };
@@ -187,13 +190,14 @@ export class Sampling implements Observer {
     this.#health.sample(sample, isUrgent);
   }
 
-  /** Whether the sample is worth a call to the hubs before one is due. Only the first unusual mark of a wait is. */
+  /** Whether the sample is worth a call to the hubs before one is due. Only the first unusual marks of a wait are. */
   #isAlarming(sample: Sample): boolean {
     const { result, ms, kind } = sample;
     const { endpoints, sampler } = this.#health;
     if (result === "failed" || result === "cut") return true;
-    const isUnusual =
-      result === "waiting" && ms === WAITING_MARKS_MS.find((mark) => mark >= SLOW_FACTOR * endpoints.usualMs);
+    const leastMs = Math.max(WAITING_MARKS_MS[0], SLOW_FACTOR * endpoints.usualMs);
+    const marks = MARKS_MS.filter((mark) => mark >= leastMs).slice(0, endpoints.usualMs > 0 ? 2 : 1);
+    const isUnusual = result === "waiting" && marks.includes(ms);
     return (isUnusual || result === "unanswered") && !endpoints.isSlowByNature(kind) && sampler.isAlarming(sample);
   }
 }

@@ -61,7 +61,7 @@ export class SlowRead implements Hedging {
   patienceMs(slow: Waiting, waitedMs: DurationMs): DurationMs {
     const probe = this.#probed?.slow === slow && this.#isUnanswered ? this.#probed : null;
     const marks = [
-      this.#firstProbeMs,
+      this.#isTrial(slow) ? PROBE_AFTER_MS : this.#firstProbeMs,
       probe ? probe.sentAt - slow.askedAt + this.#probeMs(slow.target) : 0,
       this.#choice.holdsSession(slow.target) ? SESSION_SILENCE_MS : 0,
       RECONSIDER_MS * (1 + Math.floor(waitedMs / RECONSIDER_MS)),
@@ -79,21 +79,21 @@ export class SlowRead implements Hedging {
       hedgesSignedIn: rules.hedgesSignedIn,
       isCutOff: healthOf(source).isCutOff,
       isOverdue: waitedMs >= service.limits.timeoutMs / 2,
-      isKept: this.#choice.isKept(slow.target),
+      isKept: !healthOf(source).watchesReads || this.#choice.isKept(slow.target),
       hasAffinity: this.#choice.hasAffinity,
     });
   }
 
   outranks(open: Waiting, answer: Answer): boolean {
     const { service, source } = this.#context;
-    if (!this.#mayLackSession(answer) || this.#isTrial(open)) return false;
+    if (!this.mayLackSession(answer) || this.#isTrial(open)) return false;
     const waitedMs = Date.now() - open.askedAt;
     const isLost = this.#watch(open, waitedMs) && healthOf(source).isCutOff && waitedMs >= service.limits.timeoutMs / 2;
     return !isLost && this.#choice.isKept(open.target);
   }
 
   /** A peer that does not know the visitor refuses the read, redirects it to a login, or replaces the session's cookie. */
-  #mayLackSession({ status, headers }: Answer): boolean {
+  mayLackSession({ status, headers }: Answer): boolean {
     // A session may also be named in the URL.
     if (status >= 400) return true;
     if (!this.#read.isAnsweredOnce) return false;
@@ -110,14 +110,16 @@ export class SlowRead implements Hedging {
     const { rules, source } = this.#context;
     const health = healthOf(source);
     // A long poll would cause a probe each time.
-    if (this.#isSlowByNature) return false;
+    if (this.#isSlowByNature || !health.watchesReads) return false;
     // The probe of an overloaded endpoint would wait in its queue.
     const mayProbe =
       this.#read.transport.probe !== undefined &&
+      (health.endpoints.isJudged || health.isCutOff) &&
       (rules.hedgesSignedIn || !this.#choice.holdsSession(slow.target)) &&
       !health.endpoints.cautioned.some(({ isOverloaded }) => isOverloaded);
-    const isSilent =
-      waitedMs >= this.#firstProbeMs && (this.#isTrial(slow) || (mayProbe && this.#isSilent(slow, waitedMs)));
+    const isSilent = this.#isTrial(slow)
+      ? waitedMs >= PROBE_AFTER_MS
+      : mayProbe && waitedMs >= this.#firstProbeMs && this.#isSilent(slow, waitedMs);
     if (waitedMs < RECONSIDER_MS) return isSilent;
     if (this.#reported !== slow && (mayProbe ? isSilent : waitedMs < 2 * RECONSIDER_MS && !this.#hasResponded(slow))) {
       this.#reported = slow;

@@ -95,6 +95,8 @@ export interface HealthSource {
   countBroken(cluster: ClusterId): void;
   /** False if the request says nothing about an endpoint, because its caller has picked it. */
   readonly givesSamples: boolean;
+  /** False at an edge whose hub is of 0.5.0. A slow read then waits as it did in that version. */
+  readonly watchesReads: boolean;
   hasRoomForSample(): boolean;
   /** An urgent sample is worth a call to the hubs before one is due. */
   sample(sample: Sample, isUrgent: boolean): void;

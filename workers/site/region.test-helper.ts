@@ -97,6 +97,7 @@ export class TestRegion {
       rules: rules_digest === this.#digest ? undefined : this.rules,
       splits: this.splits,
       missing_hubs: this.missingHubs,
+      usual_times: [],
       ...this.judge?.health.findings(Date.now()),
       proxy: { max_attempts: 3, retry_budget: 0.1, private_endpoints: true },
       ...this.pace,

@@ -17,6 +17,7 @@ const LEAST_SHARE = 0.2;
 const LEAST_SHARE_OF_WRITES = 0.8;
 const LEAST_VISITORS = 3;
 const LEAST_TO_EJECT = 6;
+const MANY_KINDS = 8;
 const LEAST_IF_FLAPPING = 10;
 const PAUSE_MS: DurationMs = 1_500;
 /** A fault may reach a peer this much earlier, and still be a shared one. */
@@ -37,15 +38,17 @@ export function diagnose(own: History, peers: readonly History[], now: Millis): 
   if (!isBroad(run, bad, own) || mayBePause(bad)) return null;
   const [from, until] = [(bad[0] as Judged).at, (bad.at(-1) as Judged).at];
   const kinds = new Set(bad.map(({ kind }) => kind));
+  // If each page is a kind of its own, the peers never get the same ones. Waits at many kinds are no fault of a page.
+  const isGeneral = new Set(bad.flatMap(({ kind, result }) => (result === "failed" ? [] : kind))).size >= MANY_KINDS;
   const around = peers
     .flatMap((peer) => peer.recent(now))
-    .filter(({ kind, at }) => kinds.has(kind) && at >= from - SHARED_WITHIN_MS);
+    .filter(({ kind, at }) => (isGeneral || kinds.has(kind)) && at >= from - SHARED_WITHIN_MS);
   // A success before or after the failures says nothing, because a shared fault begins and ends too.
   const theirs = around.filter(({ at, isBad }) => isBad || (from < at && at < until));
   const there = countsOf(theirs);
   const lastServedAt = Math.max(...theirs.map(({ at, isBad }) => (isBad ? 0 : at)));
   const compared = new Set(theirs.map(({ kind }) => kind));
-  const here = countsOf(run.filter(({ kind }) => compared.has(kind)));
+  const here = countsOf(run.filter(({ kind }) => compared.has(kind) || (isGeneral && theirs.length > 0)));
   const isAlike = there.bad >= LEAST_VISITORS && 3 * shareOf(there) > shareOf(here);
   const isMostlyBad = here.bad === here.requests || here.bad >= Math.max(LEAST_IF_FLAPPING, here.requests / 2);
   const tests = there.bad > 0 ? TESTS.otherwise : isMostlyBad ? TESTS.cleanly : TESTS.alone;

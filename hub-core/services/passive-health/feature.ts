@@ -35,8 +35,7 @@ export const passiveHealth: Feature<"passiveHealth", Needs> = {
     "edge-sync": {
       answer: (hub, request, next) => {
         const reply = next(request);
-        const findings = hub.passiveHealth.findings(hub.now);
-        return findings.cautions || findings.usual_times ? extended(reply, () => findings) : reply;
+        return extended(reply, () => hub.passiveHealth.findings(hub.now));
       },
     },
   },

@@ -28,7 +28,6 @@ interface Level {
   share: number;
   /** Since when it has had no queue. */
   calmSince: Millis;
-  readonly since: Millis;
 }
 
 /** The shares of one service's endpoints, by their keys. */
@@ -75,7 +74,7 @@ export class Overload {
     if (this.#levels.size === 0) this.#steppedAt = now;
     const known = this.#levels.get(endpoint);
     if (known && known.level <= 2 * FIRST_LEVEL) return;
-    this.#levels.set(endpoint, { level: FIRST_LEVEL, share: FIRST_LEVEL, calmSince: now, since: now });
+    this.#levels.set(endpoint, { level: FIRST_LEVEL, share: FIRST_LEVEL, calmSince: now });
   }
 
   /** The endpoint has a fault of its own. */
@@ -93,7 +92,7 @@ export class Overload {
     const shortestMs = queues.size > 1 ? Math.min(...queues.values()) : 0;
     for (const [endpoint, ms] of queues)
       if (ms - shortestMs > ACCEPTED_MS && !this.#levels.has(endpoint))
-        this.#levels.set(endpoint, { level: 1, share: 1, calmSince: now, since: now });
+        this.#levels.set(endpoint, { level: 1, share: 1, calmSince: now });
     for (const [endpoint, own] of this.#levels) {
       const queue = Math.max(0, (queues.get(endpoint) ?? 0) - shortestMs - ACCEPTED_MS) / 1_000;
       if (queue > 0) {
@@ -106,7 +105,7 @@ export class Overload {
   }
 
   /** The endpoints whose shares are reduced. */
-  shares(now: Millis): ReadonlyMap<string, Pick<Level, "share" | "since">> {
+  shares(now: Millis): ReadonlyMap<string, Pick<Level, "share">> {
     if (!this.isRecent(now)) this.#levels.clear();
     return this.#levels;
   }

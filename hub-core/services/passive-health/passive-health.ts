@@ -108,13 +108,12 @@ export class PassiveHealth {
     return this.#published.size + this.#latest.size > 0;
   }
 
-  /** Returns nothing if all endpoints work and are quick. */
   findings(now: Millis): Findings {
     if (Math.abs(now - this.#usual.at) >= (this.#usual.isCurrent ? WINDOW_MS : SUM_UP_EVERY_MS))
       this.#usual = { at: now, isCurrent: true, times: usualTimesOf([...this.#watched.values()], now) };
     const cautions = this.#cautions(now);
     const { times } = this.#usual;
-    return { ...(cautions.length > 0 && { cautions }), ...(times.length > 0 && { usual_times: times }) };
+    return { ...(cautions.length > 0 && { cautions }), usual_times: times };
   }
 
   #cautions(now: Millis): Caution[] {

@@ -56,8 +56,8 @@ function service(catalog = catalogOf({ default: ["a", "b", "c"] })) {
   return { judge, play, findings, cautionOf, now: () => now };
 }
 
-test("a quick and healthy service adds nothing to a sync", () => {
-  expect(service().findings()).toEqual({});
+test("a quick and healthy service has no findings", () => {
+  expect(service().findings()).toEqual({ usual_times: [] });
 });
 
 test("PASSIVE-11: three failures cut the share, and trials become more likely while none is made", () => {
@@ -153,7 +153,7 @@ test("PASSIVE-12: a slow copy that was replaced no longer counts", () => {
   play(10, { a: 5_000, b: 5_000, c: 5_000 });
   expect(findings().usual_times).toMatchObject([{ areAllSlow: true }]);
   play(320, { b: 200 }, { rate: 1 });
-  expect(findings().usual_times).toBeUndefined();
+  expect(findings().usual_times).toEqual([]);
 });
 
 test("PASSIVE-13: a copy that stays slow with fewer visitors is ejected in spite of a surge", () => {

@@ -5,7 +5,7 @@
 
 import { BoundedMap } from "../../base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { type Caution, type EndpointName, LATE_MS, type Sample, SUSPICION_MS } from "../traffic/samples.ts";
+import { type Caution, type EndpointName, LATE_MS, type Sample } from "../traffic/samples.ts";
 import type { Judged } from "./history.ts";
 import { Overload } from "./overload.ts";
 import { returnedAfter, rounded, Share, trialsAfter } from "./share.ts";
@@ -27,6 +27,8 @@ export type Doubt = Pick<Caution, "state" | "kinds" | "changedAt">;
 const OVERLOAD = { noticedMs: 1_500, reliefMs: 25_000 };
 /** A few visitors suffice to find out whether peers that were slow too have recovered. */
 const RECHECK = { withinMs: 60_000, share: 0.85 };
+/** A site Worker of 0.5.0 reads no share. It derives one from `changedAt`, which rises to 1 over this time. */
+const OLDER_RETURN_MS: DurationMs = 60_000;
 /** With a higher share of errors, an endpoint is not merely refusing its excess. */
 const MOSTLY_ERRORS = 0.8;
 /** About this many failures lead to a verdict. */
@@ -149,10 +151,14 @@ export class Steering {
       if (share.isOver(now) && !this.#doubtOf(key)) this.#shares.delete(key);
       else if (share.at(now, now, now).share < 1) add(key, share.cutAt, {});
     }
-    // A proxy drops a share that seems to be forgotten.
+
     for (const overload of this.#overloads.values())
-      for (const [key, { share, since }] of overload.shares(now))
-        add(key, Math.max(since, now - SUSPICION_MS / 2), { share: rounded(share), spreads: true, isOverloaded: true });
+      for (const [key, { share }] of overload.shares(now))
+        add(key, now - Math.round(share * OLDER_RETURN_MS), {
+          share: rounded(share),
+          spreads: true,
+          isOverloaded: true,
+        });
     return found;
   }
 

@@ -86,6 +86,7 @@ export interface UsualTimes extends Pick<EndpointName, "namespace" | "service"> 
 /** All that a hub has learned from samples, as it travels with each update of a catalog. */
 export interface Findings {
   readonly cautions?: readonly Caution[] | undefined;
+  /** Only a hub of 0.5.0 leaves it out. Such a hub judges only sites, and cannot tell an overload from a silence. */
   readonly usual_times?: readonly UsualTimes[] | undefined;
 }
 

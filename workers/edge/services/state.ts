@@ -16,11 +16,12 @@ import type { HubClient, SyncFields } from "../replica/index.ts";
 import { HeldSites } from "./held-sites.ts";
 import { EdgeLeases, type LeasingEdge } from "./leases.ts";
 
-const NO_FINDINGS: Findings = {};
+/** Proxies keep what they have derived from the findings while those stay the same object. */
+const ALL_WELL: Findings = { usual_times: [] };
 
 export class ServiceState implements FeatureState {
   rules: HeldSites | null = null;
-  findings: Findings = NO_FINDINGS;
+  findings: Findings = {};
   readonly traffic = new TrafficOutbox(() => crypto.randomUUID(), MAX_DRAINED);
   readonly #edge: LeasingEdge;
   readonly #fromSites = new TrafficInbox();
@@ -60,7 +61,7 @@ export class ServiceState implements FeatureState {
   }
 
   receive({ catalog, cautions, usual_times, rules }: AnswerTo<"edge-sync">): void {
-    this.findings = cautions || usual_times ? { cautions, usual_times } : NO_FINDINGS;
+    this.findings = cautions || usual_times?.length !== 0 ? { cautions, usual_times } : ALL_WELL;
     // A hub that has just started with empty storage must not make the isolate forget the sites.
     if (rules && (catalog?.synced || this.rules === null)) this.rules = new HeldSites(rules);
   }

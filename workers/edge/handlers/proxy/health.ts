@@ -72,7 +72,11 @@ export class EdgeHealth implements HealthSource {
 
   /** A caller can try sticky keys until one leads to a canary's version. */
   get givesSamples(): boolean {
-    return !isFiltered(this.#query) && !(this.#query.sticky && this.hasCanary());
+    return this.watchesReads && !isFiltered(this.#query) && !(this.#query.sticky && this.hasCanary());
+  }
+
+  get watchesReads(): boolean {
+    return this.#env.feature?.findings.usual_times !== undefined;
   }
 
   rankAtOnce(than: readonly ClusterId[], active?: ClusterId): Target[] {
