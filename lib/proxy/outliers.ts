@@ -53,6 +53,8 @@ interface EndpointStats {
   answeredAt: Millis;
   /** True if the endpoint refused or repeatedly broke connections since its last successful response. */
   isDown: boolean;
+  /** True if its latest request has ended in a way that a check would probably see too. */
+  mayFailCheck: boolean;
   /** True if it refused a connection since its last response. Unlike a broken one, no page can cause that. */
   isRefusing: boolean;
   /** The first request that its client has left since the latest response. */
@@ -135,6 +137,10 @@ export class Outliers {
     if (seen) seen.triedAt = null;
   }
 
+  mayFailCheck(endpoint: string): boolean {
+    return this.#of.get(endpoint)?.mayFailCheck === true;
+  }
+
   isRefusing(endpoint: string): boolean {
     return this.#of.get(endpoint)?.isRefusing === true;
   }
@@ -196,6 +202,7 @@ export class Outliers {
     seen.requests += Number(!isRepeated);
     seen.bad += Number(!isRepeated && ending !== "answered");
     if (ending === "answered" || ending === "erred") seen.answeredAt = now;
+    seen.mayFailCheck = ending === "failed" || ending === "broken" || ending === "late";
     if (ending !== "broken" && ending !== "late") seen.isRefusing = ending === "unsent";
     if (ending === "answered") {
       seen.consecutiveFailures = 0;
@@ -266,6 +273,7 @@ export class Outliers {
       tookMs: 0,
       answeredAt: 0,
       isDown: false,
+      mayFailCheck: false,
       isRefusing: false,
       blamed: [],
       aliveAt: 0,

@@ -4,8 +4,10 @@ import type { Problem } from "../../hub-core/base/problem.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { HeaderEditor, HeaderReader } from "../http/request-head.ts";
 import type { Target } from "../proxy/candidates.ts";
+import { isSafe } from "../proxy/decisions.ts";
 import { endingOf, hasFiniteBody, isFailure } from "../proxy/ending.ts";
 import type { Outcome, ProxyLimits } from "../proxy/failover.ts";
+import { keyOf } from "../proxy/outliers.ts";
 import type { Upload } from "../proxy/payload.ts";
 import { type Failure, forward, type Leases, type Passage } from "../proxy/pipeline.ts";
 import type { Trail } from "../proxy/trail.ts";
@@ -129,6 +131,16 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
   }
 
   async choose(active?: ClusterId): Promise<VisitChoice | Leases | null> {
+    const { visit, source } = this.#context;
+    const choice = await this.#chooseNow(active);
+    const first = choice instanceof VisitChoice && !isSafe(visit.method) && !active ? choice.named[0] : undefined;
+    if (!first || !source.health?.awaitRecent || !source.stats.outliers.mayFailCheck(keyOf(first))) return choice;
+    // The hubs have checked the endpoint since its failure, and a write cannot be repeated.
+    await source.health.awaitRecent();
+    return this.#chooseNow();
+  }
+
+  async #chooseNow(active?: ClusterId): Promise<VisitChoice | Leases | null> {
     const { visit, service, rules, source } = this.#context;
     if (!active && rules.affinity === "cookie" && service.affinity)
       this.#session = await findSession(service.affinity, visit, healthOf(source));

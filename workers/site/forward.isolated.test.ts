@@ -198,6 +198,19 @@ describe("a slow read", () => {
     expect(await world.read("/", { cookie: "theme=dark; sessionid=1" })).toBe(expected);
   });
 
+  test("it sends no probe beside a hub of 0.5.0, which could not stop the hedges of an overload", async () => {
+    const world = new World({ timeout_ms: 30_000 });
+    world.put("b", { at: FAR });
+    world.hubsDo(async (request) =>
+      Response.json({ ...world.region.answer(await request.json()), usual_times: undefined }),
+    );
+    await world.visit();
+    world.does.a = () => answerAfter(5_000, new Response("a"));
+    world.calls.length = 0;
+    expect(await world.read()).toBe("a");
+    expect(world.calls.filter((name) => name === "a" || name === "b")).toEqual(["a"]);
+  });
+
   test("its probe names the site, and has nothing of the visitor", async () => {
     const world = await nearAndFar();
     world.does.a = (request) => (isProbe(request) ? new Response() : answerAfter(1_000, new Response("a")));
@@ -492,6 +505,18 @@ describe("affinity", () => {
       return breaks();
     };
     expect(await world.read("/", session)).toBe("a");
+  });
+
+  test("a write waits for the result of the check that a failed read has requested", async () => {
+    const { world, session } = await signedIn();
+    world.region.pace = { wait_ms: 5_000, freshness_ms: null };
+    await world.update();
+    world.does.a = () => new Response("bad gateway", { status: 502 });
+    await world.visit("/", session);
+    await world.pass(3_000);
+    world.put("a", CRITICAL);
+    await world.pass(7_000);
+    expect(await world.read("/", session, { method: "POST" })).toBe("b");
   });
 
   test.each([

@@ -197,6 +197,20 @@ test.each([
   expect(world.calls.filter((name) => name === "a").length).toBeLessThanOrEqual(3);
 });
 
+test("PASSIVE-11: with protect_visits, a trial at a copy that has lost the session signs nobody out", async () => {
+  const { world, browse } = await shop({ affinity: "none" });
+  world.hubsDo(async (request) => {
+    const answer = world.region.answer(await request.json());
+    return Response.json({ ...answer, proxy: { ...answer.proxy, protect_visits: true } });
+  });
+  world.does.a = fails;
+  await browse(18, mixed);
+  world.does.a = () => new Response("login", { status: 401 });
+  world.calls.length = 0;
+  expect(new Set(await browse(15))).toEqual(new Set(["b"]));
+  expect(world.calls).toContain("a");
+});
+
 test("PASSIVE-6: a first ejection ends when the copy has failed its check and passes it again", async () => {
   const { world, judge, browse } = await shop();
   world.does.a = fails;

@@ -84,6 +84,15 @@ test("PASSIVE-11: a copy that was slow for a moment gets 40 % back, and all visi
   expect(cautionOf("a")).toBeUndefined();
 });
 
+test("PASSIVE-4: a slow copy is ejected although each of its pages is a kind of its own", () => {
+  const { judge, play } = service();
+  for (let kind = 100; kind < 140; kind += 2) {
+    play(0.5, { a: 5_000 }, { kind });
+    play(0.5, { b: 300 }, { kind: kind + 1 });
+  }
+  expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
+});
+
 test("a pause of 1.5 s moves nobody, however many requests it delays", () => {
   const { play, findings } = service();
   play(1, { a: 1_400 }, { rate: 30 });

@@ -164,6 +164,7 @@ export class Scheduler {
   /** Makes a run independent of the runs before it, and of the ids that hubs and edges would draw. */
   restart(random: Random): void {
     this.now = performance.timeOrigin;
+    this.#waits = [];
     this.clear();
     Math.random = () => (random.uint32() + 0.5) / 2 ** 32;
     Object.assign(crypto, {
