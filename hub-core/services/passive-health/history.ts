@@ -19,9 +19,9 @@ const MAX_RECENT = 48;
 const MAX_OF_VISITOR = 5;
 const MAX_KINDS = 32;
 /** The usual time may be that of a nearer endpoint. */
-const PROMPT = { requests: 3, factor: 1.25, wayMs: 150 };
-/** Requests that still wait have an unknown duration, so the median would be too low. */
-const QUEUE = { samples: 16, withinMs: 5_000, quantile: 0.7 };
+const PROMPT = { requests: 3, factor: 1.25, latencyMs: 150 };
+/** A queue delays most requests, and slow pages only some. */
+const QUEUE = { samples: 16, withinMs: 5_000, quantile: 0.5 };
 const LEAST_POLLS = 3;
 /** A growing queue must not become usual step by step. So the kept times lie apart, and count only after a while. */
 const TIMES = { kept: 16, apartMs: 2_000, atOnce: 4, countAfterMs: 10_000 };
@@ -105,7 +105,7 @@ export class History {
       if (result === "unanswered") this.#learnTime(sample);
       return;
     }
-    if (result === "served" && ms <= PROMPT.factor * (usualMs ?? 0) + PROMPT.wayMs)
+    if (result === "served" && ms <= PROMPT.factor * (usualMs ?? 0) + PROMPT.latencyMs)
       this.#promptAt = [...this.#promptAt, at].sort((a, b) => b - a).slice(0, PROMPT.requests);
     const mayBePoll = isSlow && !isBroken && !(isDocument && hangs(sample)) && usualMs === undefined;
     const extraMs = isBroken ? LATE_MS : Math.max(0, ms - (usualMs ?? ms));
@@ -124,6 +124,7 @@ export class History {
       mayBePoll,
       isLearned: false,
     });
+    if (this.hasBad) this.#excuseOvertaken();
     const own = this.#recent.filter((known) => known.visitor === visitor);
     if (own.length > MAX_OF_VISITOR) this.#recent.splice(this.#recent.indexOf(own[0] as Judged), 1);
     if (this.#recent.length > MAX_RECENT) this.#recent.shift();
@@ -162,6 +163,30 @@ export class History {
     this.#recent = this.#recent.filter(({ at }) => at > failedAt);
   }
 
+  /**
+   * A queue or a stop delays all requests. One that a later request of its kind has overtaken is therefore a slow page or a
+   * long poll, unless it never gets its response.
+   */
+  #excuseOvertaken(): void {
+    const isExcused = (slow: Judged): boolean => {
+      const { kind, at, ms, result, isDocument } = slow;
+      if (!slow.isBad || (result !== "served" && result !== "waiting")) return false;
+      if (result === "waiting" && ms >= WAITING_MARKS_MS[isDocument ? 1 : 3]) return false;
+      const endedAt = result === "served" ? at + ms - LATE_MS : Infinity;
+      return this.#recent.some(
+        (later) =>
+          !later.isBad &&
+          later.extraMs <= PROMPT.latencyMs &&
+          later.kind === kind &&
+          later.at > at &&
+          later.at + later.ms < endedAt,
+      );
+    };
+    const excused = this.#recent.filter(isExcused);
+    this.#recent = this.#recent.filter((sample) => !excused.includes(sample));
+    for (const sample of excused) if (sample.result === "served") this.#learnTime(sample, true);
+  }
+
   /** A request that hangs must not make the next ones look usual. One page that keeps hanging may be a long poll. */
   #mayBeLost(sample: Judged): boolean {
     if (sample.result !== "waiting" && !hangs(sample)) return false;
@@ -184,12 +209,12 @@ export class History {
     this.#main.lead = Math.min(MEMORY, this.#main.lead + (this.#main.page === sample.page ? 1 : -1));
   }
 
-  #learnTime({ kind, at, ms, result }: Pick<Sample, "kind" | "at" | "ms" | "result">): void {
+  #learnTime({ kind, at, ms, result }: Pick<Sample, "kind" | "at" | "ms" | "result">, isSure = false): void {
     // This would be the caller's patience, and not the endpoint's pace.
     if (result === "unanswered" && ms < WAITING_MARKS_MS[0]) return;
     const times = this.#times.get(kind) ?? [];
     const isApart = times.length < TIMES.atOnce || times.every((time) => Math.abs(at - time.at) >= TIMES.apartMs);
-    if (isApart && times.push({ at, ms }) > TIMES.kept) times.shift();
+    if ((isApart || isSure) && times.push({ at, ms }) > TIMES.kept) times.shift();
     this.#times.renew(kind, times);
   }
 }

@@ -53,11 +53,12 @@ export class Share {
   /** Describes the failures that have caused the latest cut. */
   mayBeLoad = false;
   cutAt: Millis = -Infinity;
+  /** The latest cut has led to an ejection. */
+  wasEjected = false;
   /** The share that it gets back at first. */
   #level = 1;
   /** Null while it has only trials. */
   #restoredAt: Millis | null = -Infinity;
-  #wasEjected = false;
   #standing: Pick<Standing, "served" | "testedAt"> & Partial<Standing> = { served: 0, testedAt: 0 };
 
   /** True while it has only trials. */
@@ -73,13 +74,13 @@ export class Share {
       this.mayBeLoad = mayBeLoad;
       this.cutAt = now;
       this.#restoredAt = null;
-      this.#wasEjected = false;
+      this.wasEjected = false;
     } else if (isDoubted && served === 0 && this.#standing.served > 1) {
       // It has relapsed during its trials.
       this.#level = lowered(this.#level);
       this.cutAt = now;
     } else if (!isDoubted) this.#restoredAt ??= now;
-    this.#wasEjected ||= isEjected && this.isCut;
+    this.wasEjected ||= isEjected && this.isCut;
     this.#standing = standing;
   }
 
@@ -107,7 +108,7 @@ export class Share {
   }
 
   #restored(now: Millis): number {
-    return Math.min(this.#ceiling(now), this.#wasEjected ? returnedAfter(now - (this.#restoredAt ?? now)) : 1);
+    return Math.min(this.#ceiling(now), this.wasEjected ? returnedAfter(now - (this.#restoredAt ?? now)) : 1);
   }
 
   #ceiling(now: Millis): number {

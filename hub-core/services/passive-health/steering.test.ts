@@ -24,6 +24,8 @@ function service(catalog = catalogOf({ default: ["a", "b", "c"] })) {
   const judge = new Judge(catalog);
   judge.rules = undefined;
   let [id, now] = [0, 1_000_000];
+  /** The start of each copy's latest request. */
+  const began: Record<string, number> = {};
   const play = (
     seconds: number,
     outcomes: Record<string, Outcome>,
@@ -33,11 +35,12 @@ function service(catalog = catalogOf({ default: ["a", "b", "c"] })) {
       now += 1_000 / rate;
       const samples = Object.entries(outcomes).flatMap(([cluster, outcome]): Sample[] => {
         const ms = outcome === "failed" ? 5 : outcome;
+        began[cluster] = Math.max((began[cluster] ?? 0) + 1, now - ms);
         const name = { namespace, service: "web", cluster, endpoint: hash32(`https://${cluster}.example`) };
         const request = {
           ...name,
           id: ++id,
-          at: now - ms,
+          at: began[cluster],
           visitor: id,
           page: id,
           kind,
@@ -91,6 +94,16 @@ test("PASSIVE-4: a slow copy is ejected although each of its pages is a kind of 
     play(0.5, { b: 300 }, { kind: kind + 1 });
   }
   expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
+});
+
+test("PASSIVE-2: long polls that begin at the path of quick pages move nobody", () => {
+  const { judge, play, cautionOf } = service();
+  const rounds = (count: number, clusters: string[]): void => {
+    for (let round = 0; round < count; round++)
+      for (const ms of [20_000, 200, 200]) play(0.5, Object.fromEntries(clusters.map((id) => [id, ms])));
+  };
+  rounds(30, ["a"]);
+  expect([cautionOf("a"), judge.published]).toEqual([undefined, []]);
 });
 
 test("a pause of 1.5 s moves nobody, however many requests it delays", () => {

@@ -96,6 +96,9 @@ export class Steering {
       this.#shares.delete(key);
       this.#excusedAt.renew(serviceOf(watched.name), now);
     }
+    // The failures that have caused the cut may have turned out to be slow pages.
+    if (!doubt && this.#shares.get(key)?.isCut && !watched.history.hasBad && !this.#shares.get(key)?.wasEjected)
+      this.#shares.delete(key);
     if (!doubt && !this.#shares.has(key)) return;
     const share = this.#shares.get(key) ?? new Share();
     this.#shares.set(key, share);
