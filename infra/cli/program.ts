@@ -13,6 +13,8 @@ interface Part {
   readonly description: string;
   /** The command or the processes that it controls rely on signals, process groups, `/bin/sh` or `/dev/stdin`. */
   readonly needsUnix?: true;
+  /** The command, or these of its subcommands, change something. They accept `--yes`, which answers their guard. */
+  readonly changes?: true | readonly string[];
   /** Loads the function that adds the command's options and action. */
   load(): Promise<(command: Command) => Command>;
 }
@@ -23,34 +25,41 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     start: {
       description: "Run a whole federation on this machine.",
       needsUnix: true,
+      changes: true,
       load: async () => (await import("./commands/run/start.ts")).startCommand,
     },
     stop: {
       description: "Stop the federation that runs on this machine.",
       needsUnix: true,
+      changes: true,
       load: async () => (await import("./commands/run/stop.ts")).stopCommand,
     },
     plan: {
       description: "Show what a deployment needs and what it would cost.",
+      changes: true,
       load: async () => (await import("./commands/run/plan.ts")).planCommand,
     },
     deploy: {
       description: "Deploy a federation to Cloudflare, region by region.",
       needsUnix: true,
+      changes: true,
       load: async () => (await import("./commands/run/deploy.ts")).deployCommand,
     },
     "start-node": {
       description: "Run one hub as its own process.",
       needsUnix: true,
+      changes: true,
       load: async () => (await import("../../addons/servers/commands/start-node.ts")).startNodeCommand,
     },
     join: {
       description: "Run one of your servers, or install it as a service.",
       needsUnix: true,
+      changes: true,
       load: async () => (await import("../../addons/servers/commands/join.ts")).joinCommand,
     },
     servers: {
       description: "List, add, replace and remove your servers.",
+      changes: ["add", "replace", "remove", "ports", "authority"],
       load: async () => (await import("../../addons/servers/commands/servers.ts")).serversCommand,
     },
   },
@@ -81,6 +90,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
     verify: {
       description: "Test a deployed federation from end to end.",
+      changes: true,
       load: async () => (await import("./commands/observe/verify.ts")).verifyCommand,
     },
     "network-test": {
@@ -91,26 +101,32 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
   "Catalog and routing": {
     clusters: {
       description: "List, inspect, drain and remove clusters.",
+      changes: ["drain", "undrain", "check", "maintenance", "remove"],
       load: async () => (await import("./commands/catalog/clusters.ts")).clustersCommand,
     },
     services: {
       description: "List and inspect the services that clusters offer.",
+      changes: ["promote"],
       load: async () => (await import("./commands/catalog/services.ts")).servicesCommand,
     },
     hubs: {
       description: "List and inspect hubs.",
+      changes: ["remove"],
       load: async () => (await import("./commands/catalog/hubs.ts")).hubsCommand,
     },
     regions: {
       description: "List regions, remove one, or add it again.",
+      changes: ["remove", "add"],
       load: async () => (await import("./commands/catalog/regions.ts")).regionsCommand,
     },
     register: {
       description: "Register a cluster and its services once.",
+      changes: true,
       load: async () => (await import("./commands/catalog/register.ts")).registerCommand,
     },
     agent: {
       description: "Keep a cluster registered while its services run.",
+      changes: true,
       load: async () => (await import("./commands/catalog/agent.ts")).agentCommand,
     },
     route: {
@@ -129,79 +145,96 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
   "Shared state": {
     state: {
       description: "Read, write, delete, list and watch keys.",
+      changes: ["put", "delete"],
       load: async () => (await import("./commands/state/state.ts")).stateCommand,
     },
     lock: {
       description: "Run a command while holding a lock.",
       needsUnix: true,
+      changes: true,
       load: async () => (await import("./commands/state/lock.ts")).lockCommand,
     },
     leases: {
       description: "List, grant, renew and revoke leases.",
+      changes: ["grant", "renew", "revoke"],
       load: async () => (await import("./commands/state/leases.ts")).leasesCommand,
     },
     proposals: {
       description: "Propose values to the hubs, and vote on them.",
+      changes: ["create", "vote", "withdraw"],
       load: async () => (await import("./commands/state/proposals.ts")).proposalsCommand,
     },
   },
   Operate: {
     config: {
       description: "Read and change settings while hubs run.",
+      changes: ["set", "unset"],
       load: async () => (await import("./commands/operate/config.ts")).configCommand,
     },
     drain: {
       description: "Move clusters and leadership off a hub or a region.",
+      changes: true,
       load: async () => (await import("./commands/operate/drain.ts")).drainCommand,
     },
     undrain: {
       description: "Put a hub or a region back into service.",
+      changes: true,
       load: async () => (await import("./commands/operate/drain.ts")).undrainCommand,
     },
     shutdown: {
       description: "Make a hub or a region leave the federation cleanly.",
+      changes: true,
       load: async () => (await import("./commands/operate/shutdown.ts")).shutdownCommand,
     },
     "rolling-update": {
       description: "Update one region after another to a new build.",
       needsUnix: true,
+      changes: true,
       load: async () => (await import("./commands/operate/rolling-update.ts")).rollingUpdateCommand,
     },
     backup: {
       description: "Save keys, clusters, ballots, federation decisions, and sites with their secrets to a file.",
+      changes: true,
       load: async () => (await import("./commands/operate/backup.ts")).backupCommand,
     },
     restore: {
       description: "Load a backup into an empty federation.",
+      changes: true,
       load: async () => (await import("./commands/operate/backup.ts")).restoreCommand,
     },
     "keep-log": {
       description: "Repair a group that has two logs, or has lost its disks.",
+      changes: true,
       load: async () => (await import("./commands/operate/keep-log.ts")).keepLogCommand,
     },
     "dr-drill": {
       description: "Test a backup by restoring it into a new local planet.",
       needsUnix: true,
+      changes: true,
       load: async () => (await import("./commands/operate/dr-drill.ts")).drillCommand,
     },
     chaos: {
       description: "Inject faults into the local planet.",
       needsUnix: true,
+      changes: ["cut", "heal", "slow", "loss", "kill", "start"],
       load: async () => (await import("./commands/operate/chaos.ts")).chaosCommand,
     },
     destroy: {
       description: "Remove a deployment and its data from Cloudflare.",
       needsUnix: true,
+      changes: true,
       load: async () => (await import("./commands/operate/destroy.ts")).destroyCommand,
     },
   },
   "Sites, in the order of use": {
     init: {
       description: "Write the files for a Worker, a federation or a site into this folder.",
+      changes: true,
       load: async () => (await import("./commands/setup/init.ts")).initCommand,
     },
     apply: {
       description: "Put a sites file into effect.",
+      changes: true,
       load: async () => (await import("./commands/sites/apply.ts")).applyCommand,
     },
     sites: {
@@ -210,10 +243,12 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
     maintenance: {
       description: "Turn a site's maintenance page on or off.",
+      changes: ["on", "off"],
       load: async () => (await import("./commands/sites/maintenance.ts")).maintenanceCommand,
     },
     rollback: {
       description: "Return to an earlier version of the sites file.",
+      changes: true,
       load: async () => (await import("./commands/sites/apply.ts")).rollbackCommand,
     },
   },
@@ -228,22 +263,27 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
     incidents: {
       description: "List what failed, when, who saw it and where clients went.",
+      changes: true,
       load: async () => (await import("./commands/sites/incidents.ts")).incidentsCommand,
     },
     dns: {
       description: "Show the public DNS records that the hubs keep, or pause their changes.",
+      changes: ["pause", "resume"],
       load: async () => (await import("./commands/sites/dns.ts")).dnsCommand,
     },
     notifications: {
       description: "List deliveries of notifications, or send a test message.",
+      changes: ["test"],
       load: async () => (await import("./commands/sites/notifications.ts")).notificationsCommand,
     },
     canary: {
       description: "Move clients to a new version step by step, and stop if it is worse.",
+      changes: ["start", "stop", "clear"],
       load: async () => (await import("./commands/sites/canary.ts")).canaryCommand,
     },
     expose: {
       description: "Put a local port behind a service, through a tunnel.",
+      changes: true,
       load: async () => (await import("../../addons/tunnels/commands/expose.ts")).exposeCommand,
     },
     export: {
@@ -258,11 +298,13 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
     token: {
       description: "Issue and revoke tokens for the API.",
+      changes: ["revoke", "unrevoke"],
       load: async () => (await import("./commands/setup/token.ts")).tokenCommand,
     },
     "rotate-key": {
       description: "Change the secret of your servers, or a local planet's peer key.",
       needsUnix: true,
+      changes: true,
       load: async () => (await import("../../addons/servers/commands/rotate-key.ts")).rotateKeyCommand,
     },
     completion: {
@@ -291,14 +333,23 @@ export async function programFor(args: readonly string[]): Promise<Command> {
     .version(version);
   const wanted = args[0] === "help" ? args[1] : args[0];
   for (const [heading, parts] of Object.entries(PARTS)) {
-    for (const [name, { description, needsUnix, load }] of Object.entries(parts)) {
+    for (const [name, { description, needsUnix, changes, load }] of Object.entries(parts)) {
       const command = program.command(name).description(description).helpGroup(`${heading}:`);
-      if (name === wanted) (await load())(command);
+      if (name === wanted) {
+        (await load())(command);
+        acceptYes(command, changes);
+      }
       if (needsUnix) command.hook("preAction", refuseOnWindows);
     }
   }
   program.commandsGroup("Set up:").helpCommand("help [command]", "Show the help of a command.");
   return withHelp(program, args);
+}
+
+function acceptYes(command: Command, changes: Part["changes"] = []): void {
+  const changing = changes === true ? [command] : command.commands.filter((each) => changes.includes(each.name()));
+  for (const each of changing)
+    if (!each.options.some(({ long }) => long === "--yes")) each.option("--yes", "go on without asking");
 }
 
 function refuseOnWindows(command: Command): void {

@@ -1,5 +1,6 @@
 /** Converts text to the type that its key expects: quoted numbers, `yes` to true, `INFO` to info, `30s` to 30. */
 import { z } from "zod";
+import { booleanIn } from "../input/boolean-text.ts";
 import { optionNamed } from "../input/names.ts";
 import { textFieldOf } from "../input/text-fields.ts";
 import { cleaned as stripped, type TypedKind, typedValue } from "../input/typed-value.ts";
@@ -26,7 +27,7 @@ export function fromText(schema: z.core.$ZodType | undefined, text: string, isOu
   // NFKC converts the full-width letters and digits of Chinese and Japanese keyboards.
   const typed = text.normalize("NFKC").trim();
   if (schema instanceof z.ZodNumber) return { value: numberIn(typed, unitOf(schema)) ?? text };
-  if (schema instanceof z.ZodBoolean) return { value: SWITCHES[typed.toLowerCase()] ?? text };
+  if (schema instanceof z.ZodBoolean) return { value: booleanIn(typed) ?? text };
   if (schema instanceof z.ZodEnum) return { value: optionNamed(typed, schema.options) ?? text };
   if (schema instanceof z.ZodLiteral) return { value: optionNamed(typed, [...schema.values]) ?? text };
   if (schema instanceof z.ZodUnion) {
@@ -87,14 +88,3 @@ function numberIn(text: string, unit: Unit | null): number | null {
   // In floating point, 4.1MB is no whole number of bytes.
   return unit === "bytes" && factor > 1 ? Math.round(value) : value;
 }
-
-const SWITCHES: Readonly<Record<string, boolean>> = {
-  true: true,
-  yes: true,
-  on: true,
-  "1": true,
-  false: false,
-  no: false,
-  off: false,
-  "0": false,
-};

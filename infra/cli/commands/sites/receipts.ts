@@ -7,7 +7,7 @@ import { problemIn } from "../../../base/api.ts";
 import { EXIT } from "../../../base/errors.ts";
 import { readDisposableJson, writeJson } from "../../../base/runtime/files.ts";
 import { DEFAULT_STATE_DIR } from "../../../local/federation-state.ts";
-import { confirm } from "../../confirm.ts";
+import { confirm, isInCi } from "../../confirm.ts";
 import { progress } from "../../output.ts";
 import { visibleLine } from "../../visible.ts";
 
@@ -34,7 +34,7 @@ export async function withReceipts(
   const file = beside && existsSync(beside) ? beside : fileIn(stateDir);
   const kept = String(await readDisposableJson(file)).match(/\d+\.\d+\.\d+/g) ?? [];
   // A pipeline owns its file, also if its runner keeps the folder. A person in a new clone can be asked.
-  const isOwner = overwrite || !/^(|0|false)$/i.test(process.env.CI ?? "");
+  const isOwner = overwrite || isInCi();
   const seen = isOwner ? [] : [...kept, ...(process.stdin.isTTY ? ["always"] : [])];
   const applied = await send({ "x-mpreg-seen": seen.join() || "none" }).catch(async (error: unknown) => {
     const { code, detail = "" } = problemIn(error);

@@ -1,0 +1,43 @@
+/**
+ * The one guard of all commands. A command calls it before it leaves a service without a healthy cluster, or removes
+ * or overwrites something that it does not name.
+ */
+import { booleanIn } from "../../hub-core/base/input/boolean-text.ts";
+import { CommandError, EXIT, usageError } from "../base/errors.ts";
+import { confirm, isInCi } from "./confirm.ts";
+import { progress } from "./output.ts";
+import { firstOf } from "./table.ts";
+import { visibleLine } from "./visible.ts";
+
+/** The flags that answer the question. `--force` implies it, because it overrules the stricter refusals. */
+export interface Consent {
+  readonly yes?: boolean | undefined;
+  readonly force?: boolean | undefined;
+}
+
+const MOST_LISTED = 20;
+
+/**
+ * Prints the losses, and throws unless the command may go on. Each loss is one clause, such as "checkout would have no
+ * healthy cluster". `advice` is a sentence without its period, and says how to avoid the losses.
+ */
+export async function guard(losses: readonly string[], { yes, force }: Consent, advice?: string): Promise<void> {
+  if (losses.length === 0) return;
+  const setting = confirmSetting();
+  for (const loss of firstOf(losses, MOST_LISTED, "")) progress(`warning: ${visibleLine(loss)}`);
+  if (yes || force || setting === false) return;
+  // A question that nobody sees would stop a script for good.
+  const canAsk = process.stdin.isTTY && process.stderr.isTTY && !isInCi();
+  if (!canAsk && !setting) return;
+  const refusal = `nothing was changed. ${advice ? `${advice}. ` : ""}To go on in any case, add --yes`;
+  if (canAsk) return confirm("Go on?", "--yes", refusal);
+  throw new CommandError(refusal, EXIT.failed, { error: refusal, losses });
+}
+
+function confirmSetting(): boolean | undefined {
+  const typed = process.env.MPREG_CONFIRM?.trim();
+  if (!typed) return undefined;
+  const setting = booleanIn(typed);
+  if (setting === undefined) throw usageError(`MPREG_CONFIRM is ${typed}, so nothing was changed. Expected 1 or 0`);
+  return setting;
+}
