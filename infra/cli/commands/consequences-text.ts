@@ -46,7 +46,7 @@ export function consequencesText(consequences: Consequences): string {
   return [...lines, ...warningLines(consequences)].join("\n").trimEnd();
 }
 
-export function warningLines({ warnings = [] }: Consequences): string[] {
+export function warningLines({ warnings = [] }: Pick<Consequences, "warnings">): string[] {
   const more = warnings.length > MOST_WARNINGS ? [`and ${warnings.length - MOST_WARNINGS} more`] : [];
   return [...warnings.slice(0, MOST_WARNINGS).map(({ message }) => message), ...more].map((line) => `warning: ${line}`);
 }

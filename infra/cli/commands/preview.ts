@@ -1,13 +1,15 @@
-/** `--dry-run` of the commands that move clients, and their warning about an unsafe change. */
+/** `--dry-run` of the commands that move clients, and their guard against an unsafe change. */
 import type { Command } from "commander";
 import type { Consequences } from "../../../client/answers.ts";
 import type { Supposition } from "../../../client/what-if.ts";
+import { isLoss } from "../../../lib/losses.ts";
 import { type CallOptions, callOk, problemIn, type Target } from "../../base/api.ts";
+import { type Consent, guard } from "../guard.ts";
 import { print, progress, withProgress } from "../output.ts";
 import type { TargetOptions } from "../target.ts";
 import { consequencesText, warningLines } from "./consequences-text.ts";
 
-export interface PreviewOptions extends TargetOptions {
+export interface PreviewOptions extends TargetOptions, Consent {
   readonly dryRun?: boolean;
 }
 
@@ -35,13 +37,28 @@ export async function printDryRun(target: Target, change: Supposition, { json }:
   print(json, { dry_run: true, ...consequences }, () => `${consequencesText(consequences)}\n\n${NOTHING_CHANGED}`);
 }
 
-/** Writes only to standard error, and never throws, because the change is carried out in any case. */
-export async function warnIfUnsafe(target: Target, change: Supposition): Promise<void> {
+/** Prints the warnings of a simulation, and passes those that are losses to the guard, together with `moreLosses`. */
+export async function guardChange(
+  target: Target,
+  change: Supposition,
+  consent: Consent,
+  moreLosses: readonly string[] = [],
+  advice?: string,
+): Promise<void> {
+  const warnings = await warningsAbout(target, change);
+  for (const line of warningLines({ warnings: warnings.filter((each) => !isLoss(each)) })) progress(line);
+  const losses = warnings.filter(isLoss).map(({ message }) => message);
+  await guard([...new Set([...moreLosses, ...losses])], consent, advice);
+}
+
+/** Never throws, because a change must be possible while the hubs cannot simulate. */
+async function warningsAbout(target: Target, change: Supposition): Promise<Consequences["warnings"]> {
   try {
-    const consequences = await simulated(target, change, { timeoutMs: WARNING_WITHIN_MS });
-    for (const line of warningLines(consequences)) progress(line);
+    // An older edge reports no warnings.
+    return (await simulated(target, change, { timeoutMs: WARNING_WITHIN_MS })).warnings ?? [];
   } catch (error) {
-    if (WRONG_NAMES.includes(problemIn(error).code ?? "")) return;
-    progress("note: the effect of this change could not be predicted");
+    if (!WRONG_NAMES.includes(problemIn(error).code ?? ""))
+      progress("note: the effect of this change could not be predicted");
+    return [];
   }
 }

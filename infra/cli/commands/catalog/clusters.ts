@@ -9,7 +9,7 @@ import { allClusters, nameOf, recordOf } from "../../catalog.ts";
 import { print, progress } from "../../output.ts";
 import { durationMs, FURTHEST_MS, futureTime } from "../../parse-time.ts";
 import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../../target.ts";
-import { type PreviewOptions, printDryRun, warnIfUnsafe, withDryRun } from "../preview.ts";
+import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
 import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
 
@@ -163,7 +163,7 @@ async function drain(id: string, options: WaitOptions): Promise<void> {
   const { cluster_id, services } = cluster;
   const supposed = { drain: [cluster_id], services: services.map(({ name }) => name) };
   if (options.dryRun) return printDryRun(target, supposed, options);
-  await warnIfUnsafe(target, supposed);
+  await guardChange(target, supposed, options);
   if (options.wait) {
     const idle = await drainAndWait(target, cluster, timeoutOf(options));
     return print(options.json, idle, () => `${cluster_id} is drained, and it is safe to stop its application`);

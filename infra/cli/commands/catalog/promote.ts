@@ -9,7 +9,7 @@ import { EXIT } from "../../../base/errors.ts";
 import { namespaceOption } from "../../namespace-option.ts";
 import { print } from "../../output.ts";
 import { resolveTarget, withTarget } from "../../target.ts";
-import { type PreviewOptions, printDryRun, warnIfUnsafe, withDryRun } from "../preview.ts";
+import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 
 interface PromoteOptions extends PreviewOptions {
   readonly namespace?: string;
@@ -38,7 +38,7 @@ async function run(name: string, cluster: string, options: PromoteOptions): Prom
   const target = await resolveTarget(options, options.dryRun ? "viewer" : "operator");
   const supposed = { promote: { namespace, service: name, cluster_id: cluster }, services: [name] };
   if (options.dryRun) return printDryRun(target, supposed, options);
-  await warnIfUnsafe(target, supposed);
+  await guardChange(target, supposed, options);
   const asked = { param: { name }, header: {}, json: { namespace, cluster_id: cluster, force, skip_promotion } };
   const begun = await callOk(target, ({ api }) => api.services[":name"].promote.$post(asked), {
     timeoutMs: APPLY_WITHIN_MS,

@@ -19,7 +19,7 @@ import {
 } from "../../settings.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
-import { type PreviewOptions, printDryRun, warnIfUnsafe, withDryRun } from "../preview.ts";
+import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { shortValue } from "../values.ts";
 
 interface Agreed {
@@ -81,7 +81,7 @@ async function change(typed: string, text: string | undefined, options: PreviewO
   // No other setting moves clients.
   const supposed = name === "routing.splits" ? { splits: (value ?? null) as Supposition["splits"] } : null;
   if (options.dryRun) return printDryRun(target, supposed ?? { services: [] }, options);
-  if (supposed) await warnIfUnsafe(target, supposed);
+  if (supposed) await guardChange(target, supposed, options);
   const agreed = await agree(target, name, value, options.stateDir).catch((error: unknown) => {
     throw name === "routing.splits" ? withoutQuorum(error) : error;
   });

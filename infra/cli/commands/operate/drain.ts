@@ -13,7 +13,7 @@ import { mpregLine } from "../../shell.ts";
 import { table } from "../../table.ts";
 import { accessOf, resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { consequencesText, warningLines } from "../consequences-text.ts";
-import { NOTHING_CHANGED, type PreviewOptions, simulated, warnIfUnsafe, withDryRun } from "../preview.ts";
+import { guardChange, NOTHING_CHANGED, type PreviewOptions, simulated, withDryRun } from "../preview.ts";
 
 interface DrainOptions extends PreviewOptions {
   readonly wait?: boolean;
@@ -41,7 +41,7 @@ async function drainAll(name: string, options: DrainOptions): Promise<void> {
   const supposed = { drain_hubs: hubs.map(({ id }) => id), services: [] };
   const region = named.find((hub) => hub.region === knownName(name, [hub.region]))?.region;
   if (options.dryRun) return previewDrain(target, supposed, region, options);
-  await warnIfUnsafe(target, supposed);
+  await guardChange(target, supposed, options);
   const access = accessOf(target);
   // A region is drained tier by tier, so the command must wait between tiers.
   const once = !options.wait && hubs.length === 1;
