@@ -50,6 +50,21 @@ test("CLIENT-7: calls share a read for a second, and a binding's next call gets 
   expect(await visit()).toEqual(["fallback", 0]);
 });
 
+test.each<[unknown, unknown, unknown]>([
+  ...["true", "ON", "Yes", "1"].map((text): [string, boolean, boolean] => [text, false, true]),
+  ...["False", "off", "NO", "0"].map((text): [string, boolean, boolean] => [text, true, false]),
+  ["flase", false, "flase"],
+  ["", true, ""],
+  [0, true, 0],
+  [["off"], false, ["off"]],
+  ["off", "on", "off"],
+  ["1", 0, "1"],
+])("CLIENT-7: the value %j with the fallback %j is read as %j", async (value, fallback, expected) => {
+  const olderEdge: Reply = (url) => (url.includes("/flags/") ? problem(404, "not_found")() : Response.json({ value }));
+  for (const { mpreg } of [edgeWith(copy(value)), edgeWith(copy(value), {}, false), edgeWith(olderEdge)])
+    expect(await mpreg.state.flag("a/k", fallback)).toEqual(expected);
+});
+
 test("CLIENT-7: a call waits for a distant edge only if the value's total age nears a minute", async () => {
   const { edge, visit } = edgeWith(slow(200, copy(1)), {}, false);
   expect(await visit()).toEqual([1, 200]);

@@ -1,4 +1,5 @@
 /** `state.flag`, which answers from the last read of a key and renews that read in the background (CLIENT-7). */
+import { booleanIn } from "../hub-core/base/input/boolean-text.ts";
 import { randomUuid } from "../lib/http/random-ids.ts";
 import { within } from "../lib/waits.ts";
 import { outliveRequest, Task, warn } from "./background.ts";
@@ -13,7 +14,7 @@ export interface FlagMethods {
   /**
    * Returns the last known value of a global key, or `fallback` if the key is absent or could never be read. While hubs
    * answer, the value is less than a minute old. It waits at most a second, and throws only if the key is invalid or the
-   * permission is missing.
+   * permission is missing. With a boolean fallback, a text such as `on` or `False` is returned as a boolean.
    * @example if (await mpreg.state.flag("shop/flags/closed", false)) return backSoon();
    */
   flag<T>(key: string, fallback: T): Promise<T>;
@@ -92,7 +93,9 @@ export function flagReader(edges: Failover, exactNumber: ExactNumber | undefined
     }
     if (flag.refusal) throw new ProblemError(flag.refusal);
     const body = flag.known?.status === 200 ? (readJson(flag.known.text, exactNumber) as Body) : null;
-    return (body && body.exists !== false ? body.value : fallback) as never;
+    const value = body && body.exists !== false ? body.value : fallback;
+    // JavaScript counts the text "off" as true.
+    return (typeof fallback === "boolean" && typeof value === "string" ? (booleanIn(value) ?? value) : value) as never;
   };
 }
 

@@ -1,5 +1,5 @@
 /** Compiles each part of the product to JavaScript that contains its libraries. */
-import { mkdir, writeFile } from "node:fs/promises";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { basename, dirname, join, relative } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { build as buildPage } from "vite";
@@ -58,11 +58,15 @@ const FOR_ANY_RUNTIME = {
   mainFields: ["module", "main"],
 } satisfies BuildOptions;
 
-/** Hono's client can send cookies, which no route of the API takes. */
-const withoutCookies: Plugin = {
-  name: "without-cookies",
-  setup: ({ onLoad }) =>
-    onLoad({ filter: /hono.dist.utils.cookie\.js$/ }, () => ({ contents: "export let serialize;" })),
+/** Hono's client can send cookies and open WebSockets. No typed route of the API uses either. */
+const withLeanHono: Plugin = {
+  name: "with-lean-hono",
+  setup: ({ onLoad }) => {
+    onLoad({ filter: /hono.dist.utils.cookie\.js$/ }, () => ({ contents: "export let serialize;" }));
+    onLoad({ filter: /hono.dist.client.client\.js$/ }, async ({ path }) => ({
+      contents: (await readFile(path, "utf8")).replace('method === "ws"', "false"),
+    }));
+  },
 };
 
 /** Only insecure pages lack `crypto.randomUUID`, and a Worker's client needs too few ids to draw them in bulk. */
@@ -79,7 +83,7 @@ export const WORKER_CLIENT = {
   minify: true,
   lineLimit: 200,
   sourcemap: true,
-  plugins: [withoutCookies, withNativeIds],
+  plugins: [withLeanHono, withNativeIds],
 } satisfies BuildOptions;
 
 export async function compileClient(): Promise<void> {
