@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { Command } from "commander";
 import { usageError } from "../base/errors.ts";
 import { ROOT } from "../base/layout.ts";
+import { applyFolderDefaults } from "./folder-defaults.ts";
 import { helpFooter, pathOf } from "./help.ts";
 import { takeAnyCase } from "./parse-name.ts";
 import { usageAdvice } from "./usage-advice.ts";
@@ -330,6 +331,7 @@ export async function programFor(args: readonly string[]): Promise<Command> {
   const program = new Command("mpreg")
     .description("Run a federation of hubs that routes clients to the nearest healthy cluster.")
     .configureHelp({ subcommandTerm: (command) => command.name() })
+    .hook("preAction", (_, command) => applyFolderDefaults(command))
     .version(version);
   const wanted = args[0] === "help" ? args[1] : args[0];
   for (const [heading, parts] of Object.entries(PARTS)) {

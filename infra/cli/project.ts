@@ -16,6 +16,20 @@ export function projectFederation(): string | undefined {
   return existsSync(FEDERATION_FILE) ? FEDERATION_FILE : undefined;
 }
 
+/** The `commands.namespace` of the project's federation file. */
+export async function commandNamespace(): Promise<string | undefined> {
+  const file = projectFederation();
+  // A command that is given its edge and its token must work even if it may not read the file.
+  const text = file === undefined ? "" : await readText(file).catch(() => "");
+  if (file === undefined || !/^[^#\n]*\bcommands\b/m.test(text)) return undefined;
+  // Imported lazily, because most commands need no parser.
+  const { parseCommandsSection } = await import("../../hub-core/base/config/commands-section.ts");
+  const { formatError } = await import("../../hub-core/base/config/config-error.ts");
+  const read = parseCommandsSection(text, process.env);
+  if (read.ok) return read.value.namespace;
+  throw usageError(read.errors.map((error) => formatError(error, file)).join("\n"));
+}
+
 export function hasServers(): boolean {
   return existsSync(ROSTER_FILE);
 }

@@ -16,7 +16,7 @@ import { InvalidTopology } from "../local/topology.ts";
 export interface Deployable {
   readonly file: string;
   readonly federation: Federation;
-  /** The federation file as it is bundled with the code: JSON, without clusters and latencies. */
+  /** The federation file as it is bundled with the code: JSON, without clusters, latencies and `commands`. */
   readonly bundled: BundledFederation;
   /** Names of the environment variables that are deployed as secrets. */
   readonly secrets: readonly string[];
@@ -36,6 +36,7 @@ export interface BundledFederation {
 interface Written extends BundledFederation {
   readonly clusters?: unknown;
   readonly latency?: unknown;
+  readonly commands?: unknown;
   readonly security?: { readonly authentication?: Authentication };
 }
 
@@ -64,17 +65,18 @@ export async function readDeployable(file: string): Promise<Deployable> {
  * so they need not be set here. A variable with a default is deployed only if it is set.
  */
 export function deployable(text: string, file: string, env: Environment = {}): Deployable {
+  const variablesIn = (part: unknown): string[] =>
+    namedVariables(JSON.stringify(part ?? null)).flatMap(({ name, isNeeded }) => (isNeeded || env[name] ? name : []));
   const whole = writtenFederation(text);
-  const variables = namedVariables(JSON.stringify(whole ?? null));
-  const named = [...new Set(variables.filter((each) => each.isNeeded || env[each.name]).map(({ name }) => name))];
-  const standIns = Object.fromEntries(named.map((name) => [name, STAND_IN]));
+  const standIns = Object.fromEntries(variablesIn(whole).map((name) => [name, STAND_IN]));
   const withStandIns = parseFederationFile(text, standIns);
   // The placeholder is invalid as a port or a latitude, so retry with the real environment.
   const parsed = withStandIns.ok ? withStandIns : parseFederationFile(text, { ...standIns, ...env });
   if (!parsed.ok) throw new InvalidTopology(file, parsed.errors);
   const federation = parsed.value;
   if (federation.settings.security.method === "none") throw new InvalidTopology(file, [OPEN_TO_ALL]);
-  const { clusters: _clusters, latency: _latency, ...written } = whole as Written;
+  const { commands: _commands, ...forHubs } = whole as Written;
+  const { clusters: _clusters, latency: _latency, ...written } = forHubs;
   const {
     secret_key: key,
     previous_secret_keys: previous = [],
@@ -94,7 +96,7 @@ export function deployable(text: string, file: string, env: Environment = {}): D
     },
     userKey,
     keys: [PEER_KEY, ...(userKey === null ? [] : [userKey])],
-    secrets: [...new Set([PEER_KEY, ...(needsKey ? [USER_KEY] : []), ...named])],
+    secrets: [...new Set([PEER_KEY, ...(needsKey ? [USER_KEY] : []), ...variablesIn(forHubs)])],
     obstacles: [
       ...withoutAddress(federation),
       ...federation.regions.flatMap(obstaclesOf),

@@ -55,6 +55,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "private_networks[].tunnel_id": "The id of the Cloudflare Tunnel that leads into the network.",
   "private_networks[].addresses":
     "IP addresses, ranges and host names, such as `10.0.0.0/16` or `*.office.internal`. Checks and requests for them go through the tunnel.",
+  "commands.namespace":
+    "The namespace of the commands that run in this file's folder or below it, unless they have `--namespace`. Lists still show all namespaces. Hubs and edges ignore it.",
   "latency[].between": "The ids of two regions.",
   "latency[].rtt_ms": "The round-trip time between the two regions, which a local planet emulates.",
 

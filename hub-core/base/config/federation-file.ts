@@ -3,6 +3,7 @@ import { z } from "zod";
 import { type ByLabel, byLabel } from "../cluster-labels.ts";
 import { asName } from "../input/text-fields.ts";
 import { type Coordinates, type HubId, invariant, type RegionId, TIERS, type Tier } from "../types.ts";
+import { commandsSchema } from "./commands-section.ts";
 import type { Parsed } from "./config-error.ts";
 import { platformUrl, scriptUrl, sharedScriptOf } from "./edge-address.ts";
 import { federationContradictions } from "./federation-contradictions.ts";
@@ -101,6 +102,7 @@ export const federationFileSchema = z.strictObject({
   latency: z.array(latency).max(2_500).optional(),
   observability: observabilitySchema.optional(),
   private_networks: privateNetworksSchema.optional(),
+  commands: commandsSchema.optional(),
   ...sections,
 });
 

@@ -60,7 +60,7 @@ export function registerCommand(command: Command): Command {
       "a cluster file, one cluster's description, or the body of POST /api/clusters; other flags override its fields",
     )
     .option("--id <id>", "cluster id")
-    .addOption(namespaceOption("the namespace of the cluster and its services (default: default)"))
+    .addOption(namespaceOption("the namespace of the cluster and its services"))
     .option("--place <place>", "where the cluster runs: a city, an airport or a cloud region")
     .option("--cluster-region <region>", "region that the cluster is in")
     .option("--lat <degrees>", "latitude, instead of --place")

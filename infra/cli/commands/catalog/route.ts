@@ -6,6 +6,7 @@ import { byLabel, CLUSTER_LABELS, type GivenLabels, LABEL_NAMES } from "../../..
 import { joinTags, splitTags } from "../../../../lib/http/tag-list.ts";
 import { call, type InputOf, problemError } from "../../../base/api.ts";
 import { CommandError } from "../../../base/errors.ts";
+import { namespaceOption } from "../../namespace-option.ts";
 import { print } from "../../output.ts";
 import { separateNames } from "../../parse-name.ts";
 import { coordinates, wholeNumber } from "../../parse-number.ts";
@@ -48,7 +49,7 @@ export function routeCommand(command: Command): Command {
       tag,
     ])
     .option("--service-version <version>", "a version or a range, such as ^2.4")
-    .option("--namespace <namespace>", "the namespace that the cluster must be in");
+    .addOption(namespaceOption("the namespace of the service"));
   for (const name of LABEL_NAMES) command.option(`--${name} <${name}>`, CLUSTER_LABELS[name].flagHelp);
   command
     .option("--exclude <ids>", "clusters to avoid, separated by commas")

@@ -158,7 +158,7 @@ test("a checkout of a deployed project gets no new keys", async () => {
 test.each([
   ["--worker", "wrangler.jsonc:1: correct the syntax"],
   ["--worker --namespace a/b", "--namespace a/b is not valid"],
-  ["--federation --namespace shop", "--namespace needs --worker"],
+  ["--namespace shop", "--namespace needs --worker"],
   ["--worker --host shop.test", "cannot be used with"],
 ])("init %s is refused, and writes nothing", async (flags, message) => {
   const given = { "wrangler.jsonc": '{ "name": }' };

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { parse, parseDocument, visit } from "yaml";
+import { parse, parseDocument, stringify, visit } from "yaml";
 import { type Federation, isPlaceholder, scriptOf } from "../../../../hub-core/base/config/index.ts";
 import { covers, impliedNamespace } from "../../../../hub-core/base/namespaces.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
@@ -26,7 +26,7 @@ import { BINDING, bindingText, type WorkerBinding, withBinding } from "../../../
 import { nodeObstacle } from "../../../deploy/wrangler.ts";
 import { hideProjectSecrets } from "../../hide-secrets.ts";
 import { print, progress } from "../../output.ts";
-import { FEDERATION_FILE, hasServers, SECRETS_FILE } from "../../project.ts";
+import { commandNamespace, FEDERATION_FILE, hasServers, SECRETS_FILE } from "../../project.ts";
 import { parseSecrets } from "../../secrets-file.ts";
 import { topologyToDeploy } from "../run/plan.ts";
 
@@ -55,6 +55,7 @@ interface WorkerConfig {
 const EXAMPLE = join(ROOT, "examples/worker");
 const THREE_REGIONS = join(ROOT, "infra/topologies/three-regions.yaml");
 const YAML_STYLE = { lineWidth: 0 };
+const COMMANDS_COMMENT = "# Commands in this folder and below it use this namespace, unless they have --namespace.";
 const MPREG = "npx --no-install mpreg";
 
 export async function initFederation(options: FederationOptions): Promise<void> {
@@ -83,7 +84,7 @@ export async function initFederation(options: FederationOptions): Promise<void> 
   const { regions, settings } = deployable.federation;
   const scripts = regions.map(({ id }) => scriptOf(id));
   const bound = configs.flatMap((config) => entryIn(config.settings, scripts)?.props?.namespaces ?? []);
-  const namespace = options.namespace ?? impliedNamespace(bound) ?? DEFAULT_NAMESPACE;
+  const namespace = options.namespace ?? (await commandNamespace()) ?? impliedNamespace(bound) ?? DEFAULT_NAMESPACE;
   const binding = { service: scripts[0] ?? "", role: settings.security.highestBindingRole ?? "", namespace };
   const isExample = options.worker === true && configs.length === 0;
   if (isExample) await write(exampleChanges(binding, name));
@@ -92,6 +93,7 @@ export async function initFederation(options: FederationOptions): Promise<void> 
     written.set(file, "generated for wrangler. Commit it");
 
   if (existing) await nameMissingLines();
+  await nameMissingNamespace(namespace);
   await warnOfTools();
   const body = { name, regions: regions.map(({ id }) => id), files: [...written.keys()] };
   print(options.json, body, () =>
@@ -134,7 +136,7 @@ async function secretsChanges(existing: Federation | null): Promise<Change[]> {
   return [{ file: SECRETS_FILE, text: added.join(""), purpose: "the federation's keys. Keep a copy" }];
 }
 
-async function newFederation(name: string, { worker, name: typed }: FederationOptions): Promise<Change> {
+async function newFederation(name: string, { worker, namespace, name: typed }: FederationOptions): Promise<Change> {
   const document = parseDocument(await readText(worker ? join(EXAMPLE, FEDERATION_FILE) : THREE_REGIONS));
   // `mpreg deploy` finds the subdomain.
   document.deleteIn(["federation", "workers_subdomain"]);
@@ -147,8 +149,14 @@ async function newFederation(name: string, { worker, name: typed }: FederationOp
     },
   });
   document.setIn(["federation", "name"], name);
+  const text = `${document.toString(YAML_STYLE)}${namespace === undefined ? "" : `\n${COMMANDS_COMMENT}\n${commandsLine(namespace)}\n`}`;
   const purpose = `the regions ${ids.map(renamed).join(", ")}, of which any one may fail`;
-  return { file: FEDERATION_FILE, text: document.toString(YAML_STYLE), purpose };
+  return { file: FEDERATION_FILE, text, purpose };
+}
+
+/** Quotes a name that YAML would read as a number or a boolean. */
+function commandsLine(namespace: string): string {
+  return `commands: { namespace: ${stringify(namespace).trim()} }`;
 }
 
 async function roleChanges({ settings }: Federation, { worker }: FederationOptions): Promise<Change[]> {
@@ -169,6 +177,16 @@ async function nameMissingLines(): Promise<void> {
   progress(
     `${FEDERATION_FILE} lacks this line of a new file. Add its keys to the section proxy once all regions run this version:\n  proxy: { ${lines} }`,
   );
+}
+
+async function nameMissingNamespace(namespace: string): Promise<void> {
+  const own = await commandNamespace();
+  if ((own ?? DEFAULT_NAMESPACE) === namespace) return;
+  const advice =
+    own === undefined
+      ? `lacks this line, without which commands need --namespace ${namespace}. Version 0.5.0 refuses it`
+      : `stays at the namespace ${own}. If commands should use ${namespace} instead, change its line to`;
+  progress(`${FEDERATION_FILE} ${advice}:\n  ${commandsLine(namespace)}`);
 }
 
 function exampleChanges({ service, role, namespace }: WorkerBinding, name: string): Change[] {

@@ -28,7 +28,7 @@ import {
   sitesText,
 } from "../../../deploy/first-files.ts";
 import { hideAndReport } from "../../hide-secrets.ts";
-import { namespaceOption } from "../../namespace-option.ts";
+import { namespaceFilter } from "../../namespace-option.ts";
 import { print, progress } from "../../output.ts";
 import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../../project.ts";
 import { jsonOption } from "../../target.ts";
@@ -58,7 +58,9 @@ export function initCommand(command: Command): Command {
         "write a federation, and bind the Worker of this folder to it, or else an example",
       ).conflicts([...ofSites, "federation"]),
     )
-    .addOption(namespaceOption("with --worker, the namespace that a new binding may use (default: default)"))
+    .addOption(
+      namespaceFilter("with --worker or --federation, the namespace of this folder's commands and of a new binding"),
+    )
     .addOption(new Option("--federation", "write only a federation, without a Worker or a site").conflicts(ofSites))
     .option(
       "--host <name>",
@@ -97,8 +99,8 @@ function once(flag: string): (typed: string, earlier: string | undefined) => str
 }
 
 async function init(typed: InitOptions): Promise<void> {
-  if (typed.namespace !== undefined && !typed.worker)
-    throw usageError("--namespace needs --worker, whose binding it limits");
+  if (typed.namespace !== undefined && !typed.worker && !typed.federation)
+    throw usageError("--namespace needs --worker or --federation. A site's namespace is a key of its sites file");
   if (typed.worker || typed.federation) return initFederation(typed);
   const present = [FEDERATION_FILE, SITES_FILE, SECRETS_FILE, ROSTER_FILE].filter((file) => existsSync(file));
   if (present.length > 0)

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { Canary } from "../../../../client/sites.ts";
 import { call, callOk, isTransient, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
-import { namespaceOption } from "../../namespace-option.ts";
+import { namespaceFilter, namespaceOption } from "../../namespace-option.ts";
 import { print } from "../../output.ts";
 import { durationMs, spoken } from "../../parse-time.ts";
 import { table, wrapped } from "../../table.ts";
@@ -40,7 +40,7 @@ export function canaryCommand(canary: Command): Command {
       "a response that takes longer than this counts as slow (default: twice the old version's p90, plus 250ms)",
     )
     .action(start);
-  withTarget(canary.command("status", { isDefault: true }).addOption(namespaceOption("only this namespace")))
+  withTarget(canary.command("status", { isDefault: true }).addOption(namespaceFilter()))
     .description("Show each canary's share, its figures, and why it waits or was stopped.")
     .argument("[service]", "name of the service (default: all)")
     .action(status);

@@ -4,7 +4,7 @@ import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import type { DnsAddress, DnsHost } from "../../../../hub-core/sites/dns/answers.ts";
 import { hostFacts, recordsText, UNSHARED } from "../../../../hub-core/sites/dns/text.ts";
 import { callOk } from "../../../base/api.ts";
-import { namespaceOption } from "../../namespace-option.ts";
+import { namespaceFilter, namespaceOption } from "../../namespace-option.ts";
 import { print, progress } from "../../output.ts";
 import { type Column, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
@@ -33,7 +33,7 @@ const ADDRESSES: readonly Column<DnsAddress>[] = [
 ];
 
 export function dnsCommand(dns: Command): Command {
-  withTarget(dns.command("list", { isDefault: true }).addOption(namespaceOption("only this namespace")))
+  withTarget(dns.command("list", { isDefault: true }).addOption(namespaceFilter()))
     .description("List the wanted and the published records, and the reason for each change.")
     .action(list);
   for (const action of ["pause", "resume"] as const)

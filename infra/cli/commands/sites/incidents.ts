@@ -4,7 +4,7 @@ import type { Incident } from "../../../../client/answers.ts";
 import { callOk, segment } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
-import { namespaceOption } from "../../namespace-option.ts";
+import { namespaceFilter } from "../../namespace-option.ts";
 import { print } from "../../output.ts";
 import { pastTime } from "../../parse-time.ts";
 import { properties, table, wrapped } from "../../table.ts";
@@ -27,7 +27,7 @@ export function incidentsCommand(command: Command): Command {
     .option("--end", "end this incident and its alerts, even if its faults continue")
     .option("--since <when>", "a time as in 2026-05-01T12:00Z, or how long ago: 30m, 12h, 90d", "7d")
     .option("--open", "only incidents that have not ended")
-    .addOption(namespaceOption("only this namespace"))
+    .addOption(namespaceFilter())
     .option("--service <name>", "only incidents that affect this service")
     .option("--cluster <id>", "only incidents of this cluster")
     .option("--limit <n>", "the most incidents to list", "100");

@@ -9,7 +9,7 @@ import type {
 } from "../../../../hub-core/services/notifications/answers.ts";
 import { callOk } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
-import { namespaceOption } from "../../namespace-option.ts";
+import { namespaceFilter } from "../../namespace-option.ts";
 import { print } from "../../output.ts";
 import { type Column, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
@@ -22,14 +22,14 @@ interface NotificationOptions extends TargetOptions {
 const SHOWN_DELIVERIES = 20;
 
 export function notificationsCommand(notifications: Command): Command {
-  withTarget(notifications.command("list", { isDefault: true }).addOption(namespaceOption("only this namespace")))
+  withTarget(notifications.command("list", { isDefault: true }).addOption(namespaceFilter()))
     .description("List the receivers and the latest deliveries.")
     .action(list);
   withTarget(
     notifications
       .command("test")
       .addOption(
-        namespaceOption("the namespace (default: the only one with receivers, or else the one named default)"),
+        namespaceFilter("the namespace (default: the only one with receivers, or else the one named default)"),
       ),
   )
     .description("Send a test message, and exit with 1 unless it is delivered.")

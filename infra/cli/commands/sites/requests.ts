@@ -3,7 +3,7 @@ import { type Command, Option } from "commander";
 import type { RecentRequests } from "../../../../hub-core/services/traffic/answers.ts";
 import { TROUBLES, type TroubledRequest } from "../../../../hub-core/services/traffic/rows.ts";
 import { call, callOk } from "../../../base/api.ts";
-import { namespaceOption } from "../../namespace-option.ts";
+import { namespaceFilter } from "../../namespace-option.ts";
 import { print } from "../../output.ts";
 import { pastTime } from "../../parse-time.ts";
 import { wrapped } from "../../table.ts";
@@ -25,7 +25,7 @@ const NONE =
 export function requestsCommand(command: Command): Command {
   command
     .argument("[service]", "only the requests of this service, cluster or host")
-    .addOption(namespaceOption("only this namespace"))
+    .addOption(namespaceFilter())
     .option("--id <id>", "the id from an error page or from x-request-id, or its beginning")
     .addOption(new Option("--kind <kind>", "only requests of this kind").choices(TROUBLES))
     .option("--since <when>", "a time as in 2026-05-01T12:00Z, or how long ago: 30m, 12h, 7d")

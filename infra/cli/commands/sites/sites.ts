@@ -3,8 +3,9 @@ import type { Command } from "commander";
 import type { ListedAddress, ListedService, SiteList, SiteVersions } from "../../../../hub-core/apply/answers.ts";
 import { writeSitesFile } from "../../../../hub-core/services/files/sites-export.ts";
 import { callOk } from "../../../base/api.ts";
-import { namespaceOption } from "../../namespace-option.ts";
+import { namespaceFilter, namespaceOption } from "../../namespace-option.ts";
 import { print, progress } from "../../output.ts";
+import { commandNamespace } from "../../project.ts";
 import { type Column, firstOf, longTable, table, terminalWidth } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { activeParagraph } from "../active-clusters.ts";
@@ -20,16 +21,18 @@ const MOST_FAULTS = 20;
 
 export function sitesCommand(command: Command): Command {
   command
-    .addOption(namespaceOption("only this namespace; without this flag, --versions shows the namespace named default"))
+    .addOption(
+      namespaceFilter("only this namespace. Without it, --versions shows the folder's namespace, or else default"),
+    )
     .option("--versions", "list the versions to which mpreg rollback can return");
   return withTarget(command).action(async (options: SitesOptions) => {
     const target = await resolveTarget(options, "viewer");
-    const query = { namespace: options.namespace };
     if (options.versions) {
+      const query = { namespace: options.namespace ?? (await commandNamespace()) };
       const versions = await callOk(target, ({ api }) => api.sites.versions.$get({ query }));
       return print(options.json, versions, () => versionsText(versions));
     }
-    const list = await callOk(target, ({ api }) => api.sites.$get({ query }));
+    const list = await callOk(target, ({ api }) => api.sites.$get({ query: { namespace: options.namespace } }));
     const incidents = options.json ? [] : await openIncidents(target, options.namespace);
     print(options.json, list, () => listText(list, incidents));
   });

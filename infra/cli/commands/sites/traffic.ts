@@ -4,7 +4,7 @@ import type { EdgeApi } from "../../../../client/typed.ts";
 import type { Traffic, TrafficFigures } from "../../../../hub-core/services/traffic/answers.ts";
 import { STEPS, type Step } from "../../../../hub-core/services/traffic/figures.ts";
 import { call, callOk, type InputOf, type Target } from "../../../base/api.ts";
-import { namespaceOption } from "../../namespace-option.ts";
+import { namespaceFilter } from "../../namespace-option.ts";
 import { print } from "../../output.ts";
 import { pastTime } from "../../parse-time.ts";
 import { type Column, table, wrapped } from "../../table.ts";
@@ -29,7 +29,7 @@ export function trafficCommand(command: Command): Command {
       "[service]",
       "a service whose clusters to list, a cluster, or a site's host; without this argument, all sites and services are listed",
     )
-    .addOption(namespaceOption("only this namespace"))
+    .addOption(namespaceFilter())
     .option("--site <host>", "only the requests to the site with this host")
     .option("--cluster <id>", "only this cluster")
     .option(
