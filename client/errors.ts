@@ -1,8 +1,10 @@
 /** Client errors: an edge returned an error response, or no edge was reachable. */
 
+import type { ErrorCode } from "../hub-core/base/error-codes.ts";
+
 export interface Problem {
   readonly status: number;
-  /** Stable error code, listed in docs/reference/API.md. */
+  /** Stable error code, listed in docs/reference/ERRORS.md. A newer edge may send others. */
   readonly code: string;
   /** Human-readable cause and remedy. */
   readonly detail: string;
@@ -82,7 +84,7 @@ export class LockError extends Error {
       lock_lost: `the lock ${key} is lost: ${reason}`,
       not_a_lock: `${key} is a key without a lease, so it never becomes free: delete it, or use another name`,
     };
-    super(messages[code]);
+    super(messages[code satisfies ErrorCode]);
     this.code = code;
     this.key = key;
     this.holder = holder;
@@ -92,7 +94,7 @@ export class LockError extends Error {
 }
 
 /** Undefined if an edge refuses the call with this code. */
-export function undefinedOn<T>(code: string, answer: Promise<T>): Promise<T | undefined> {
+export function undefinedOn<T>(code: ErrorCode, answer: Promise<T>): Promise<T | undefined> {
   return answer.catch((error: unknown) => {
     if (error instanceof ProblemError && error.code === code) return undefined;
     throw error;
@@ -124,7 +126,7 @@ export function problemIn({ status, text }: { readonly status: number; readonly 
   const detail = text.includes("error code: 1042")
     ? "Cloudflare lets no Worker fetch another Worker of its zone (error 1042): use connect({ binding })"
     : "the response did not come from an MPREG edge";
-  return { status, code: "no_edge", detail };
+  return { status, code: "no_edge" satisfies ErrorCode, detail };
 }
 
 /** Extracts the underlying reason from a `fetch` error, whose own message is only "fetch failed". */

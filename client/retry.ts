@@ -1,5 +1,7 @@
 /** Retry policy: which requests may be retried, and after what delay. */
 
+import type { ErrorCode } from "../hub-core/base/error-codes.ts";
+import type { Problem as EdgeProblem } from "../hub-core/base/problem.ts";
 import { type Backoff, delayOf } from "../hub-core/base/time/backoff.ts";
 import { parseRetryAfter } from "../lib/http/retry-after.ts";
 import { type Problem, ProxyError } from "./errors.ts";
@@ -11,13 +13,14 @@ const LONGEST_RETRY_AFTER_MS = 10_000;
 /** Idempotent methods (RFC 9110 §9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS", "PUT", "DELETE"]);
 /** Error codes that are not retried despite their status, because an immediate retry would not help. */
-const SETTLED: ReadonlySet<string> = new Set([
-  "capacity_exhausted",
+const SETTLED: ReadonlySet<string> = new Set<ErrorCode>([
+  "endpoint_not_http",
   "no_eligible_cluster",
   "outcome_unknown",
   "records_missing",
   "region_removed",
   "stale",
+  "too_many_canaries",
 ]);
 /** Node error codes which prove that no connection was made, so the request was not sent. */
 const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|CONNECT_TIMEOUT/;
@@ -72,12 +75,12 @@ export function isChange({ method, path }: Sent): boolean {
 export function outcomeUnknown({ headers }: Sent, refusal: Problem): Response {
   const key = headers.get("idempotency-key");
   const detail = `An attempt got no result and may be applied. The retry was refused with ${refusal.code}. Check the result, or retry${key ? " with the same Idempotency-Key" : ""}.`;
-  const problem: Problem = {
+  const problem = {
     status: 504,
     code: "outcome_unknown",
     detail,
     ...(key && { idempotency_key: key }),
-  };
+  } satisfies EdgeProblem;
   return Response.json(problem, { status: 504, headers: { "content-type": "application/problem+json" } });
 }
 

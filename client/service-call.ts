@@ -1,4 +1,5 @@
 /** `mpreg.fetch`, which calls a service through the proxy of an edge (CLIENT-6). */
+import type { CodeOf } from "../hub-core/base/error-codes.ts";
 import { limitCodings } from "../lib/http/codings.ts";
 import { changeable } from "./changeable-response.ts";
 import { problemOf } from "./errors.ts";
@@ -67,7 +68,7 @@ async function forward(
   const hasNoBody = /^(GET|HEAD)$/.test(request.method);
   // No `fetch` can send on such a body, so the client answers as an edge would. A gateway from HTTP/2 may add an empty one.
   if (hasNoBody && (await request.body?.getReader().read())?.value) {
-    const [code, status] = ["body_unexpected", 400];
+    const [code, status] = ["body_unexpected" satisfies CodeOf<400>, 400];
     const problem = {
       type: `urn:mpreg:problem:${code}`,
       title: "Bad request",

@@ -2,6 +2,7 @@
  * The transports of a hub's peer links: accepted WebSockets (which can hibernate), dialled WebSockets (which do not), and
  * links over HTTP POST for hubs that are configured to hibernate.
  */
+import type { ErrorCode, StatusOf } from "../../hub-core/base/error-codes.ts";
 import type { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
 import { type PeerRefusal, refusePeer } from "../../hub-core/base/telemetry/peer-refusal.ts";
 import type { DurationMs, HubId, HubIdentity } from "../../hub-core/base/types.ts";
@@ -292,6 +293,10 @@ function upgradeRequired(): Response {
   return refusal(426, "upgrade_required", { upgrade: "websocket" });
 }
 
-function refusal(status: number, code: string, headers: Record<string, string>): Response {
+function refusal<Code extends ErrorCode>(
+  status: StatusOf<Code>,
+  code: Code,
+  headers: Record<string, string>,
+): Response {
   return Response.json({ code }, { status, headers });
 }

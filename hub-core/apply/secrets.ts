@@ -3,6 +3,7 @@
 import type { Caller } from "../base/caller.ts";
 import { checkedUrls } from "../base/checks/endpoints.ts";
 import { eachOf, type Key, type Keys, mappingIn, type Values } from "../base/config/keys/key.ts";
+import type { ErrorCode, StatusOf } from "../base/error-codes.ts";
 import type { CatalogView } from "../base/machine/catalog-view.ts";
 import { tunnelUrl } from "../base/network/endpoint-address.ts";
 import { answered, type Refusal, type Reply, refused } from "../base/problem.ts";
@@ -193,7 +194,13 @@ function withheld(places: readonly string[], advice: string): Refusal | null {
   return places.length === 0 ? null : refusal(403, "secret_withheld", places, message, advice);
 }
 
-function refusal(status: 403 | 422, code: string, places: readonly string[], message: string, advice: string): Refusal {
+function refusal<Code extends ErrorCode>(
+  status: StatusOf<Code>,
+  code: Code,
+  places: readonly string[],
+  message: string,
+  advice: string,
+): Refusal {
   const errors = places.map((path) => ({ path, message }));
   return refused(status, code, `${places[0]} ${message}. ${advice}.`, { errors });
 }

@@ -2,7 +2,9 @@
  * Knows whose records a hub still lacks after it has stopped waiting, and qualifies its answers (ROUTE-95). Hubs keep
  * each other's logs only in memory, so a log is unavailable if all of them restart while its writer is away.
  */
+
 import { isNode } from "../base/config/hub-config.ts";
+import type { ErrorCode } from "../base/error-codes.ts";
 import { recordsMissing } from "../base/missing-records.ts";
 import { type Refusal, type Reply, refused } from "../base/problem.ts";
 import type { HubId } from "../base/types.ts";
@@ -14,7 +16,7 @@ type Parts = Pick<Hub, "catchUp" | "config" | "decisions" | "find" | "now" | "re
 
 const NONE: readonly HubId[] = [];
 /** The answers that the records of another hub could disprove, whichever request gets them. */
-const DENIALS: readonly string[] = ["cluster_unknown", "key_unknown", "service_unknown"];
+const DENIALS: readonly ErrorCode[] = ["cluster_unknown", "key_unknown", "service_unknown"];
 
 export class MissingHubs {
   readonly #hub: Parts;

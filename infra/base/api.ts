@@ -7,6 +7,7 @@ import { proxyPageHint } from "../../client/forward-proxy.ts";
 import { keyFault } from "../../client/state.ts";
 import { type BodyOf, type EdgeApi, PATHS_ONLY, typed } from "../../client/typed.ts";
 import { PLATFORM_STATUSES } from "../../hub-core/base/checks/platform-statuses.ts";
+import type { ErrorCode } from "../../hub-core/base/error-codes.ts";
 import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
 import { cloudflareRefusal } from "../../lib/http/cloudflare-refusal.ts";
 import { CommandError, EXIT, usageError } from "./errors.ts";
@@ -123,7 +124,7 @@ export function problemIn(error: unknown): Partial<Problem> {
 }
 
 /** Null if the edge refuses the call with this code. */
-export async function nullOn<T>(code: string, answer: Promise<T>): Promise<T | null> {
+export async function nullOn<T>(code: ErrorCode, answer: Promise<T>): Promise<T | null> {
   try {
     return await answer;
   } catch (error) {

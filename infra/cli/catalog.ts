@@ -3,7 +3,7 @@
 import type { Cluster, ServicePage } from "../../client/answers.ts";
 import type { BodyOf, EdgeApi } from "../../client/typed.ts";
 import { describeMissing } from "../../hub-core/base/missing-records.ts";
-import type { Listing } from "../../hub-core/base/problem.ts";
+import type { Listing, Problem } from "../../hub-core/base/problem.ts";
 import { type ApiCall, allPages, call, callOk, type InputOf, problemError, segment, type Target } from "../base/api.ts";
 import { CommandError, EXIT, usageError } from "../base/errors.ts";
 import { progress, withProgress } from "./output.ts";
@@ -53,7 +53,7 @@ export async function nameOf(target: Target, noun: Noun, typed: string, stateDir
   const name = knownName(typed, known);
   if (name !== undefined) return name;
   const detail = `no ${noun} ${typed}${suggestion(typed, known)}: ${mpregLine(`${noun}s`, stateDir)} lists them`;
-  throw new CommandError(detail, EXIT.failed, { status: 404, code: `${noun}_unknown`, detail });
+  throw new CommandError(detail, EXIT.failed, { status: 404, code: `${noun}_unknown`, detail } satisfies Problem);
 }
 
 /**

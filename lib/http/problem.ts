@@ -1,4 +1,5 @@
 /** Error responses in the `application/problem+json` format (RFC 9457). */
+import type { ErrorCode } from "../../hub-core/base/error-codes.ts";
 import type { Problem } from "../../hub-core/base/problem.ts";
 
 export const PROBLEM_TYPE = "application/problem+json";
@@ -53,7 +54,7 @@ const TITLES: Readonly<Record<number, string>> = {
 /** Responses with these statuses always include `errors`, even if no schema rejected the input. */
 const BAD_INPUT = [400, 422];
 /** The request field that each error code refers to. The default is `body`. */
-const PATHS: Readonly<Record<string, string>> = {
+const PATHS: Partial<Record<ErrorCode, string>> = {
   cursor_invalid: "query.cursor",
   idempotency_key_reused: "header.idempotency-key",
   invalid_decision: "value",
@@ -71,7 +72,7 @@ export function problemBody({ status, code, detail, extra }: Problem): ProblemBo
 }
 
 /** Retry-After in seconds, by error code. */
-const RETRY_AFTER: Readonly<Record<string, string>> = {
+const RETRY_AFTER: Partial<Record<ErrorCode, string>> = {
   hub_starting: "1",
   owner_unsettled: "1",
   no_quorum: "1",

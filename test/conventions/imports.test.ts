@@ -137,6 +137,8 @@ const RELEASED_NAMES: Readonly<Record<string, RegExp>> = {
   "base/wire/key-values.ts": /"mpreg\/sites\/"/g,
   // A field of the splits that edges of other builds read.
   "{base/config/hub-config,catalog/routing/splits}.ts": /\bcanary(?=\?:| ===|,| \})/g,
+  // Error codes, and the texts that explain them.
+  "base/error-codes.ts": /^ {2}\w+: \{$|["'].*["'],$/gm,
   // Texts in answers.
   "base/config/prices.ts": /"KV \w+ for sites"/g,
   "{base/telemetry/removals,catalog/registry/owned/declared-clusters}.ts": /"the sites file|declared in a sites file/g,

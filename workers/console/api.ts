@@ -1,6 +1,8 @@
 /** The console's typed client for the edge's API. */
+
 import { signal } from "@preact/signals";
 import { type ClientResponse, hc, type InferResponseType } from "hono/client";
+import type { ErrorCode } from "../../hub-core/base/error-codes.ts";
 import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
 import type { Api } from "../edge/app.ts";
 import type { ProblemBody } from "../edge/filters/http/index.ts";
@@ -79,7 +81,7 @@ export async function problemOf(response: Pick<Response, "status" | "json">): Pr
     type: "about:blank",
     title: "No answer",
     status,
-    code: "no_answer",
+    code: "no_answer" satisfies ErrorCode,
     detail: `a proxy in front of the edge returned HTTP ${status}`,
   };
 }
@@ -93,7 +95,7 @@ export function troubleOf(error: unknown): ProblemBody {
     type: "about:blank",
     title: "No connection",
     status: 0,
-    code: "no_connection",
+    code: "no_connection" satisfies ErrorCode,
     detail: "no edge answers",
   };
 }

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ProblemError, reasonOf, UnreachableError } from "../../../client/errors.ts";
 import { isLoopback } from "../../../hub-core/base/config/index.ts";
 import { urlOf } from "../../../hub-core/base/network/endpoint-address.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
 import { type AgentContext, type AgentPart, type ListenAddress, stopped } from "../../../infra/agent/part.ts";
 import { StaleCache } from "../../../infra/agent/stale-cache.ts";
 import { messageOf } from "../../../infra/base/errors.ts";
@@ -113,7 +114,7 @@ export class ConsulServer implements AgentPart {
       const identity = await this.#upstream.identity().catch(async (error: unknown) => {
         if (!(error instanceof ConsulError || error instanceof UnreachableError)) throw error;
         if (error instanceof ConsulError && error.status === 403)
-          throw new ProblemError({ status: 403, code: "forbidden", detail: error.message });
+          throw new ProblemError({ status: 403, code: "forbidden", detail: error.message } satisfies Problem);
         if (attempt === 1) log("unreachable", `Consul's API waits for an edge: ${reasonOf(error)}`);
         await sleep(RETRY_MS);
       });

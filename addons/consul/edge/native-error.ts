@@ -1,11 +1,12 @@
 /** A refusal of one of MPREG's own operations, as a Consul client gets it. */
 
+import type { ErrorCode } from "../../../hub-core/base/error-codes.ts";
 import { retryAfter } from "../../../lib/http/problem.ts";
 import type { HttpProblem } from "../../../workers/edge/filters/http/index.ts";
 import { ConsulError } from "../formats/index.ts";
 
 export class NativeError extends ConsulError {
-  readonly code: string;
+  readonly code: ErrorCode;
 
   /** Consul answers 403 also for a missing or invalid token, and clients look for the words "Permission denied". */
   constructor(problem: HttpProblem) {
@@ -19,7 +20,7 @@ export class NativeError extends ConsulError {
 }
 
 /** For `catch`. Turns errors with one of these codes into null. */
-export function ignoring(...codes: readonly string[]): (error: unknown) => null {
+export function ignoring(...codes: readonly ErrorCode[]): (error: unknown) => null {
   return (error) => {
     if (error instanceof NativeError && codes.includes(error.code)) return null;
     throw error;

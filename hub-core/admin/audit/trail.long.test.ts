@@ -172,10 +172,10 @@ test("AUDIT-4: a late rejection does not discard a slot that a newer record uses
   };
   for (let i = 1; i <= MAX_AUDITED + 1; i++) asked(i);
   expect(kept.get(1)).toBe(MAX_AUDITED + 1);
-  trail.answered("1", refused(409, "revision_mismatch", ""), out);
+  trail.answered("1", refused(412, "version_mismatch", ""), out);
   trail.store(out);
   expect(kept.get(1)).toBe(MAX_AUDITED + 1);
-  trail.answered("2", refused(409, "revision_mismatch", ""), out);
+  trail.answered("2", refused(412, "version_mismatch", ""), out);
   trail.store(out);
   expect(kept.has(2)).toBe(false);
 });

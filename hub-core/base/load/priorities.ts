@@ -1,4 +1,5 @@
 /** The classes of work under overload, and the refusal that excess work gets. */
+import type { ErrorCode } from "../error-codes.ts";
 import { type Refusal, type Reply, refused } from "../problem.ts";
 
 /**
@@ -24,7 +25,7 @@ export function overloaded(stage: Stage, priority: Priority): Refusal {
 }
 
 /** The codes of all refusals that overload causes. Nothing was applied. */
-export const SHED_CODES: readonly string[] = [OVERLOADED, "too_many_writes", "too_many_reads"];
+export const SHED_CODES: readonly ErrorCode[] = [OVERLOADED, "too_many_writes", "too_many_reads"];
 
 export function isShed(reply: Reply): boolean {
   return !reply.ok && SHED_CODES.includes(reply.problem.code);

@@ -1,5 +1,7 @@
 /** Answers routing requests from the current catalog with a cluster, a path through the hubs and the reason. */
+
 import type { LimitsConfig } from "../../base/config/hub-config.ts";
+import type { ErrorCode, StatusOf } from "../../base/error-codes.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { answered, type Problem, type Reply, refused } from "../../base/problem.ts";
 import type { Random } from "../../base/random.ts";
@@ -310,7 +312,12 @@ export class Router {
     return `${self.hubId}-${hex(random.uint32())}${hex(random.uint32())}`;
   }
 
-  #refuse(status: number, code: string, detail: string, extra: Readonly<Record<string, unknown>>): Reply<never> {
+  #refuse<Code extends ErrorCode>(
+    status: StatusOf<Code>,
+    code: Code,
+    detail: string,
+    extra: Readonly<Record<string, unknown>>,
+  ): Reply<never> {
     this.#options.metrics.count("routing_decisions_total", 1, { outcome: code, source: "none" });
     return refused(status, code, detail, extra);
   }

@@ -14,7 +14,9 @@ const record = (
 
 test("SESS-6: a transient error is not stored under its Idempotency-Key", () => {
   const keys = new IdempotencyKeys();
-  for (const status of [429, 507, 504]) record(keys, `${status}`, 0, refused(status, "later", "Try again."));
+  record(keys, "429", 0, refused(429, "too_many_writes", "Try again."));
+  record(keys, "507", 0, refused(507, "storage_full", "Try again."));
+  record(keys, "504", 0, refused(504, "deadline_exceeded", "Try again."));
   record(keys, "412", 0, refused(412, "version_mismatch", "No."));
   expect(["429", "507", "504", "412"].map((key) => briefly(keys.recall({ key, request: "r" }, 1)))).toEqual([
     "nothing",

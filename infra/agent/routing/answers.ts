@@ -1,6 +1,8 @@
 /** The agent's own responses. Errors have the same format as at an edge. */
+
 import { type Problem, ProblemError, UnreachableError } from "../../../client/errors.ts";
-import type { Problem as EdgeProblem } from "../../../hub-core/base/problem.ts";
+import type { ErrorCode, StatusOf } from "../../../hub-core/base/error-codes.ts";
+import { type Problem as EdgeProblem, refused } from "../../../hub-core/base/problem.ts";
 import { PROBLEM_TYPE, problemBody } from "../../../lib/http/problem.ts";
 import { type Incoming, ownAnswer } from "../../base/http/incoming.ts";
 
@@ -9,8 +11,15 @@ export function errorOf(problem: EdgeProblem): ProblemError {
 }
 
 /** `path` names the invalid part of the request. */
-export function refusal(status: number, code: string, detail: string, path?: string): ProblemError {
-  return errorOf({ status, code, detail, extra: path === undefined ? {} : { errors: [{ path, message: detail }] } });
+export function refusal<Code extends ErrorCode>(
+  status: StatusOf<Code>,
+  code: Code,
+  detail: string,
+  path?: string,
+): ProblemError {
+  return errorOf(
+    refused(status, code, detail, path === undefined ? {} : { errors: [{ path, message: detail }] }).problem,
+  );
 }
 
 export function noCatalog(cause: Error | null): ProblemError {

@@ -27,15 +27,20 @@ const COMPLETE_WITHIN_MS = 30_000;
 /** How long a request may still wait for its response after the client half-closes the connection. */
 const HALF_CLOSED_MS = 500;
 
-const NO_REGION = new Refusal(503, "no_region", "no region is running: see `mpreg status`");
-const NO_RUNTIME = new Refusal(503, "region_unreachable", "The runtime is not running. Nothing was applied.", {
-  reached: false,
+const NO_REGION = new Refusal({ status: 503, code: "no_region", detail: "no region is running: see `mpreg status`" });
+const NO_RUNTIME = new Refusal({
+  status: 503,
+  code: "region_unreachable",
+  detail: "The runtime is not running. Nothing was applied.",
+  extra: {
+    reached: false,
+  },
 });
-const TOO_MANY = new Refusal(
-  503,
-  "too_many_connections",
-  "This client already has its share of the connections. Nothing was applied.",
-);
+const TOO_MANY = new Refusal({
+  status: 503,
+  code: "too_many_connections",
+  detail: "This client already has its share of the connections. Nothing was applied.",
+});
 
 const rests = new Rests(accepts);
 const refusalPace = new RefusalPace((send) => accepts.refuse(send));
@@ -337,7 +342,9 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
     if (this.#stage === "ending" || this.#stage === "skipping") return void client.destroy();
     // Do not blame the client if the runtime applies backpressure or the response has started.
     if (client.isPaused() || this.#exchange?.isAnswering) return;
-    this.#refuse(new Refusal(408, "request_timeout", "the request was not completed in time"));
+    this.#refuse(
+      new Refusal({ status: 408, code: "request_timeout", detail: "the request was not completed in time" }),
+    );
   }
 }
 
@@ -351,8 +358,12 @@ function lengthOf(pieces: readonly Buffer[]): number {
 function refusalOf(error: unknown): Refusal {
   if (!(error instanceof MalformedMessage)) {
     console.error(error);
-    return new Refusal(500, "front_door_error", "internal error in the gate: see its log");
+    return new Refusal({ status: 500, code: "front_door_error", detail: "internal error in the gate: see its log" });
   }
-  if (error.isHeadTooLarge) return new Refusal(431, "headers_too_large", error.message);
-  return new Refusal(400, "malformed_request", `the request is not valid HTTP/1.1: ${error.message}`);
+  if (error.isHeadTooLarge) return new Refusal({ status: 431, code: "headers_too_large", detail: error.message });
+  return new Refusal({
+    status: 400,
+    code: "malformed_request",
+    detail: `the request is not valid HTTP/1.1: ${error.message}`,
+  });
 }

@@ -1,5 +1,7 @@
 /** Queues one request for a runtime, relays it, and relays the response back to the client. */
+
 import type { Socket } from "node:net";
+import type { CodeOf } from "../../../hub-core/base/error-codes.ts";
 import type { Ticket } from "../../../hub-core/base/load/admission.ts";
 import { type Priority, SHED_CODES } from "../../../hub-core/base/load/priorities.ts";
 import { mayThrottle, priorityOfCall } from "../../../lib/http/priority.ts";
@@ -290,10 +292,10 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     else breakOff(connection.socket);
   }
 
-  #fail(code: string, what: string): void {
+  #fail(code: CodeOf<502>, what: string): void {
     this.abort();
     if (this.isAnswering) breakOff(this.#client);
-    else this.#listener.failed(new Refusal(502, code, `${this.#upstream?.name} ${what}`));
+    else this.#listener.failed(new Refusal({ status: 502, code, detail: `${this.#upstream?.name} ${what}` }));
   }
 
   /** Gives up everything that this exchange holds at its runtime. */

@@ -15,8 +15,8 @@ export class Refusal {
   readonly #problem: Problem;
   readonly #messages = new Map<number, Buffer>();
 
-  constructor(status: number, code: string, detail: string, extra?: Problem["extra"]) {
-    this.#problem = { status, code, detail, ...(extra && { extra }) };
+  constructor(problem: Problem) {
+    this.#problem = problem;
   }
 
   /** Each form is built once, because a refusal must cost much less than a request. */
@@ -45,8 +45,5 @@ export class Refusal {
 }
 
 export const OVERLOAD = Object.fromEntries(
-  PRIORITIES.map((priority) => {
-    const { status, code, detail, extra } = overloaded("gate", priority).problem;
-    return [priority, new Refusal(status, code, detail, extra)];
-  }),
+  PRIORITIES.map((priority) => [priority, new Refusal(overloaded("gate", priority).problem)]),
 ) as Readonly<Record<Priority, Refusal>>;

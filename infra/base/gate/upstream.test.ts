@@ -1,5 +1,7 @@
 /** The queue before a runtime that is too slow, seen through sockets. */
+
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { CodeOf } from "../../../hub-core/base/error-codes.ts";
 import { LIGHT } from "../../../hub-core/base/load/demand.ts";
 import { FIRST_REQUESTS } from "../../../hub-core/base/load/throttles.ts";
 import { problemBody } from "../../../lib/http/problem.ts";
@@ -123,7 +125,7 @@ test("LOAD-9: refusals whose report gets no response are part of the next report
 });
 
 const BURST = FIRST_REQUESTS + 2;
-const ours = (code: string): string => JSON.stringify(problemBody({ status: 503, code, detail: "" }));
+const ours = (code: CodeOf<503>): string => JSON.stringify(problemBody({ status: 503, code, detail: "" }));
 const REFUSALS = {
   overloaded: ours("overloaded"),
   no_quorum: ours("no_quorum"),

@@ -31,7 +31,7 @@ const RANK = { public: 0, viewer: 1, operator: 2, admin: 3, peer: 4 };
 test.each(permissions)(
   "$name enforces its declared permission: $says",
   async ({ method, path, says: [says = "peer"] }) => {
-    world.says = () => refused(404, "not_here", "it was let through");
+    world.says = () => refused(404, "not_found", "it was let through");
     const url = path.replace(/:\w+(\{.*\})?/g, "x");
     for (const [rank, role] of ROLES.entries()) {
       const { status } = await world.send(url, { method, role });
@@ -63,7 +63,7 @@ test("the document says of each operation which role it takes", () => {
 });
 
 test("an agent's token passes only the routes that an agent needs", async () => {
-  world.says = () => refused(404, "not_here", "it was let through");
+  world.says = () => refused(404, "not_found", "it was let through");
   const passes = async (method: string, url: string): Promise<boolean> =>
     ![401, 403].includes((await world.send(url, { method, role: "agent" })).status);
   const passed: string[] = [];

@@ -26,7 +26,7 @@ async function outcome(effect: Effect, replies: Record<string, Reply>, addressed
 }
 
 test.each<[string, Effect, Record<string, Reply>, string]>([
-  ["a refusal of the work itself is final", "write", { here: refused(409, "conflict", "") }, "here: conflict"],
+  ["a refusal of the work itself is final", "write", { here: refused(409, "id_taken", "") }, "here: id_taken"],
   ["an edge is tried once for all its hubs", "write", { here: starting, b1: silent("b") }, "here b1 c1: ok"],
   ["a write ends without a quorum", "write", { here: starting, b1: noQuorum }, "here b1: no_quorum"],
   ["a read gets past an edge that is cut off", "read", { here: noQuorum }, "here b1: ok"],

@@ -192,7 +192,13 @@ export async function replyOf<T>(response: Response): Promise<Reply<T>> {
   }
   if (response.ok) return { ok: true, status: response.status, value: value as T };
   const { type: _type, title: _title, status, detail, code, ...extra } = value as Record<string, unknown>;
-  return refused(Number(status ?? response.status), String(code ?? "refused"), String(detail ?? ""), extra);
+  // The other edge may be newer, so its status and code pass unchecked.
+  return refused(
+    Number(status ?? response.status) as 501,
+    String(code ?? "refused") as "refused",
+    String(detail ?? ""),
+    extra,
+  );
 }
 
 function parse(text: string): unknown {

@@ -1,4 +1,5 @@
 /** The plans that try hubs one by one, and report exactly whether a write may have been applied. */
+import type { ErrorCode } from "../../../hub-core/base/error-codes.ts";
 import { type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, GroupId, HubId } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
@@ -38,7 +39,7 @@ export const REGION_THEN_OTHERS: Plan = among(async function* ({ addressed, depl
 });
 
 /** `passOn` is the error code with which a hub says that the request concerns another hub. */
-export function among(order: (env: HubAccess) => Order, passOn?: string): Plan {
+export function among(order: (env: HubAccess) => Order, passOn?: ErrorCode): Plan {
   return { attempts: (round) => oneByOne(round, order(round.c.env), { passOn }), failure, isPaced: true };
 }
 
@@ -72,7 +73,7 @@ export function changesRevocation(question: HubRequest): boolean {
 }
 
 interface Details {
-  readonly passOn?: string | undefined;
+  readonly passOn?: ErrorCode | undefined;
   readonly known?: Asked | undefined;
   /** Delays the reply of a hub that has accepted a revocation. Another region's edge does that for its own hubs. */
   readonly delayMs?: DurationMs;

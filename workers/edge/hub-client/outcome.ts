@@ -1,3 +1,4 @@
+import type { ErrorCode } from "../../../hub-core/base/error-codes.ts";
 import { isShed } from "../../../hub-core/base/load/priorities.ts";
 import { recordsMissing } from "../../../hub-core/base/missing-records.ts";
 import { type Listing, type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
@@ -60,6 +61,6 @@ const PARTIAL: Refusal = refused(
   { synced: false },
 );
 
-export function hasCode(reply: Reply, code: string | undefined): boolean {
+export function hasCode(reply: Reply, code: ErrorCode | undefined): boolean {
   return !reply.ok && reply.problem.code === code;
 }

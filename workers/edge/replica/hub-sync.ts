@@ -2,6 +2,7 @@
  * Gives requests the isolate's replica. Each method that waits does all that its result needs, so callers may use them
  * in any order. The other members report the present state, whatever its age.
  */
+import type { ErrorCode } from "../../../hub-core/base/error-codes.ts";
 import { RECORDS_MISSING } from "../../../hub-core/base/missing-records.ts";
 import type { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
 import { SYNCS_PER_SECOND } from "../../../hub-core/base/time/edge-pace.ts";
@@ -32,7 +33,7 @@ const FLAG_PATIENCE_MS: DurationMs = 800;
 /** Bounds the requests that an outage of a busy service keeps open. */
 export const MAX_AWAITING_SYNC = 64;
 /** The errors that a newer catalog may turn into a route. */
-const NO_CLUSTER: readonly string[] = ["service_unknown", "no_eligible_cluster", RECORDS_MISSING];
+const NO_CLUSTER: readonly ErrorCode[] = ["service_unknown", "no_eligible_cluster", RECORDS_MISSING];
 
 interface SyncOptions extends CopyOptions {
   /** The hubs of this region, the preferred one first. */

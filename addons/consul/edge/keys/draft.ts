@@ -2,6 +2,7 @@
  * An optimistic transaction. Reads go to the group and writes are buffered. The commit is one command, which succeeds
  * only if everything that the operations depend on is still unchanged.
  */
+import type { ErrorCode } from "../../../../hub-core/base/error-codes.ts";
 import type { KeyAnswer } from "../../../../hub-core/base/wire/key-values.ts";
 import { MAX_TRANSACTION_WRITES } from "../../../../hub-core/base/wire/log.ts";
 import { commitTransaction, deleteKey, putKey } from "../../../../workers/edge/handlers/keys/state/index.ts";
@@ -30,7 +31,13 @@ interface Read {
   dependency: Dependency | null;
 }
 
-const CONFLICTS = ["version_mismatch", "fenced_off", "key_locked", "prefix_changed", "lease_unknown"];
+const CONFLICTS: readonly ErrorCode[] = [
+  "version_mismatch",
+  "fenced_off",
+  "key_locked",
+  "prefix_changed",
+  "lease_unknown",
+];
 
 export class Draft {
   readonly #call: Call;

@@ -1,7 +1,9 @@
 /** `mpreg leases`: leases, and the keys that are deleted when they end. */
+
 import type { Command } from "commander";
 import type { Lease } from "../../../../client/answers.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
+import type { Problem } from "../../../../hub-core/base/problem.ts";
 import { allPages, callOk, type InputOf, nullOn, segment, type Target } from "../../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
 import { print } from "../../output.ts";
@@ -110,7 +112,7 @@ async function find(target: Target, typed: string, options: LeaseOptions): Promi
   if (unavailable.length > 0)
     throw new CommandError([`the lease ${id} was not found`, ...unavailable.map(unavailableLine)].join("\n  "));
   const detail = `no lease ${id}: it has expired, was revoked, or never existed`;
-  throw new CommandError(detail, EXIT.failed, { status: 404, code: "lease_unknown", detail });
+  throw new CommandError(detail, EXIT.failed, { status: 404, code: "lease_unknown", detail } satisfies Problem);
 }
 
 function keysOf({ keys }: Lease): string {

@@ -54,7 +54,8 @@ function clientError(error: HTTPException, c: Context<EdgeEnv>): Problem {
     case 415:
       return NOT_JSON.problem;
     default:
-      return { status: error.status, code: "refused", detail: error.message };
+      // Hono chooses the status.
+      return { status: error.status as 501, code: "refused", detail: error.message };
   }
 }
 

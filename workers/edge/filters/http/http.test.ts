@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import type { CodeOf } from "../../../../hub-core/base/error-codes.ts";
 import { problemBody } from "../../../../lib/http/problem.ts";
 import { requestIdOf } from "../../../../lib/http/request-id.ts";
 import { methodsAt } from "./errors.ts";
@@ -21,7 +22,7 @@ test("a problem has the members of RFC 9457 and the stable code, which what it c
 });
 
 test("every bad input problem has `errors`, which the caller can override", () => {
-  const errorsOf = (code: string, extra?: object) =>
+  const errorsOf = (code: CodeOf<400>, extra?: object) =>
     problemBody({ status: 400, code, detail: "d", ...(extra && { extra: { ...extra } }) }).errors;
   expect(errorsOf("invalid_json")).toEqual([{ path: "body", message: "d" }]);
   expect(errorsOf("cursor_invalid")).toEqual([{ path: "query.cursor", message: "d" }]);

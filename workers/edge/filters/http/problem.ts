@@ -8,9 +8,7 @@ import { PROBLEM_TYPE, problemBody, retryAfter } from "../../../../lib/http/prob
 type FailureStatus = Exclude<ContentfulStatusCode, 200 | 201 | 202>;
 
 /** A problem of the edge itself, which may need headers of its own. */
-export interface HttpProblem extends Problem {
-  readonly headers?: Readonly<Record<string, string>>;
-}
+export type HttpProblem = Problem & { readonly headers?: Readonly<Record<string, string>> };
 
 export function problemHeaders(problem: HttpProblem): Record<string, string> {
   // A 401 must carry a challenge (RFC 9110 §15.5.2).

@@ -2,6 +2,7 @@
 
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { PRIORITIES, STAGES } from "../../../../hub-core/base/load/priorities.ts";
+import type { Problem } from "../../../../hub-core/base/problem.ts";
 import { type HubId, TIERS } from "../../../../hub-core/base/types.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 import { opens, requires } from "../../filters/auth/index.ts";
@@ -123,7 +124,8 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     const reply = await ask(c, { kind: "health" });
     if (!reply.ok && reply.problem.status === 401) return sendProblem(c, reply.problem) as never;
     // A hub that cannot report its health counts as unhealthy, so every error becomes 503.
-    if (!reply.ok) return c.json(problemBody({ ...reply.problem, status: 503 }), 503, { "content-type": PROBLEM_TYPE });
+    if (!reply.ok)
+      return c.json(problemBody({ ...reply.problem, status: 503 } as Problem), 503, { "content-type": PROBLEM_TYPE });
     const health = reply.value;
     // workerd adds no date, and `mpreg join` compares the clocks of servers by it.
     c.header("date", new Date().toUTCString());

@@ -35,7 +35,11 @@ export const agentRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
   if (!reply.ok) return sendProblem(c, reply.problem);
   // This comes last, because an agent repeats a failed upgrade as a plain request to learn the cause.
   if (c.req.header("upgrade")?.toLowerCase() !== "websocket") {
-    const problem = { status: 426, code: "upgrade_required", detail: "This endpoint requires a WebSocket upgrade." };
+    const problem = {
+      status: 426,
+      code: "upgrade_required",
+      detail: "This endpoint requires a WebSocket upgrade.",
+    } as const;
     return sendProblem(c, problem, { upgrade: "websocket" });
   }
   const socket = await socketOf(c, hubId);

@@ -4,7 +4,7 @@ import type { Context } from "hono";
 import { bearerToken } from "../../../../durable-objects/links/index.ts";
 import { forPeers } from "../../filters/auth/index.ts";
 import type { EdgeEnv } from "../../filters/edge-env.ts";
-import { problems, refuseInvalid, sendProblem } from "../../filters/http/index.ts";
+import { type HttpProblem, problems, refuseInvalid, sendProblem } from "../../filters/http/index.ts";
 import { isPeer } from "./is-peer.ts";
 
 /** The id is not validated, so that unauthenticated callers get 401 instead of 400. */
@@ -40,15 +40,23 @@ const postPeer = createRoute({
   },
 });
 
-type Refusal = readonly [code: string, detail: string, headers?: Record<string, string>];
-
-/** Problem details by status. Hubs reject peers with only a status code. */
-const REFUSALS: Readonly<Record<number, Refusal>> = {
-  400: ["invalid_frames", "The body is not a valid batch of frames."],
-  410: ["link_unknown", "The link no longer exists. Open a new one."],
-  426: ["upgrade_required", "This endpoint requires a WebSocket upgrade.", { upgrade: "websocket" }],
+/** Hubs reject peers with only a status code. */
+const REFUSALS: readonly HttpProblem[] = [
+  { status: 400, code: "invalid_frames", detail: "The body is not a valid batch of frames." },
+  { status: 410, code: "link_unknown", detail: "The link no longer exists. Open a new one." },
+  {
+    status: 426,
+    code: "upgrade_required",
+    detail: "This endpoint requires a WebSocket upgrade.",
+    headers: { upgrade: "websocket" },
+  },
+];
+const NO_ROOM: HttpProblem = {
+  status: 503,
+  code: "too_many_links",
+  detail: "The hub cannot accept more links right now.",
+  headers: { "retry-after": "5" },
 };
-const NO_ROOM: Refusal = ["too_many_links", "The hub cannot accept more links right now.", { "retry-after": "5" }];
 
 export const peerRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getPeer, (c) => meet(c, c.req.valid("param").hub_id))
@@ -70,9 +78,7 @@ export async function meet(c: Context<EdgeEnv>, hubId: string) {
   if (answer.ok) return new Response(answer.body, answer);
   await answer.body?.cancel();
   if (answer.status === 401) return unauthenticated(c);
-  const known = REFUSALS[answer.status];
-  const [code, detail, headers] = known ?? NO_ROOM;
-  return sendProblem(c, { status: known ? answer.status : 503, code, detail }, headers);
+  return sendProblem(c, REFUSALS.find(({ status }) => status === answer.status) ?? NO_ROOM);
 }
 
 function unauthenticated(c: Parameters<typeof sendProblem>[0]): ReturnType<typeof sendProblem> {

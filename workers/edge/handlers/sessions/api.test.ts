@@ -43,20 +43,23 @@ test("a session has an operation for every HTTP route under its paths", () => {
 test.each([
   ["version_mismatch", 412, ["hub"]],
   ["hub_left", 201, ["hub", "top"]],
-])("a write that the session's hub refuses with %s reaches each hub at most once", async (code, status, hubs) => {
-  const ask = vi.fn<SessionHost["ask"]>(async (hub) =>
-    hub === "hub" ? refused(412, code, "not applied") : answered({ version: 1 }, 201),
-  );
-  const { serve } = await apiOf(ask);
-  const response = await serve({ method: "PUT", path: "/api/state/k", body: "1" }, "once", () => null, {
-    since: 0,
-    deadline: Infinity,
-  });
-  expect(response).toMatchObject({ status, headers: { "x-mpreg-hub": hubs.at(-1) } });
-  expect(ask.mock.calls).toMatchObject(
-    hubs.map((hub) => [hub, { kind: "state-put", idempotencyKey: "once" }, { since: expect.any(Number) }]),
-  );
-});
+] as const)(
+  "a write that the session's hub refuses with %s reaches each hub at most once",
+  async (code, status, hubs) => {
+    const ask = vi.fn<SessionHost["ask"]>(async (hub) =>
+      hub === "hub" ? refused(412, code, "not applied") : answered({ version: 1 }, 201),
+    );
+    const { serve } = await apiOf(ask);
+    const response = await serve({ method: "PUT", path: "/api/state/k", body: "1" }, "once", () => null, {
+      since: 0,
+      deadline: Infinity,
+    });
+    expect(response).toMatchObject({ status, headers: { "x-mpreg-hub": hubs.at(-1) } });
+    expect(ask.mock.calls).toMatchObject(
+      hubs.map((hub) => [hub, { kind: "state-put", idempotencyKey: "once" }, { since: expect.any(Number) }]),
+    );
+  },
+);
 
 test.each(["plain", "with%20space"])("a timed-out write of %s reports the key that the hub received", async (key) => {
   const ask = vi.fn<SessionHost["ask"]>(() => new Promise(() => undefined));

@@ -41,7 +41,7 @@ export const upgradeToSession: MiddlewareHandler<EdgeEnv> = async (c, next) => {
     telemetry.log("warn", "hub_unreachable", { hub_id: hubId, error: String(error) });
   }
   const detail = `Hub ${hubId} cannot accept a session now (too many sessions, older build, or restarting). Use HTTP.`;
-  const problem = { status: 503, code: "session_unavailable", detail, extra: { hub_id: hubId } };
+  const problem = { status: 503, code: "session_unavailable", detail, extra: { hub_id: hubId } } as const;
   return sendProblem(c, problem, { "retry-after": "5" });
 };
 

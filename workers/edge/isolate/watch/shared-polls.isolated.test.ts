@@ -71,8 +71,8 @@ test.each([
   asked.pop()?.answer(reply);
   await settled();
   expect(asked).toMatchObject([{ by: "b", since: 7, waitMs: 0 }]);
-  asked[0]?.answer(refused(403, "its_own", ""));
-  expect(await got).toBe("its_own");
+  asked[0]?.answer(refused(403, "forbidden", ""));
+  expect(await got).toBe("forbidden");
 });
 
 test("all watchers of a poll learn together that its hub is unreachable", async () => {

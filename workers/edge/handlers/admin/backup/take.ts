@@ -1,5 +1,6 @@
 /** Takes a backup at an edge that has a hub of the global group. Other regions' edges read their own groups. */
 
+import type { ErrorCode } from "../../../../../hub-core/base/error-codes.ts";
 import { parseExactly } from "../../../../../hub-core/base/json/exact-json.ts";
 import { OVERLOADED } from "../../../../../hub-core/base/load/priorities.ts";
 import { answered, type Reply, refused } from "../../../../../hub-core/base/problem.ts";
@@ -27,7 +28,7 @@ import { separateWindows } from "./windows.ts";
 
 /** The size after which a page of a section ends. It bounds the memory and the time of a backup or restore call. */
 const PAGE_BYTES = 1_024 * 1_024;
-const NO_HUB: readonly string[] = ["group_unknown", "region_unreachable"];
+const NO_HUB: readonly ErrorCode[] = ["group_unknown", "region_unreachable"];
 
 export async function takeBackup(c: HubContext, asked: Asked, feature?: BackupPart): Promise<Reply<Backup>> {
   const listed = await groupsOf(c);

@@ -83,13 +83,13 @@ export async function decide(c: HubContext, decision: Decision, to: Plan = GROUP
     const proposal = seen.ok ? seen.value : opened.value;
     const { state } = proposal;
     if (state === "committed") return { ok: true, status: 200, value: { ...proposal, state } };
-    if (state !== "pending") return refusedBy(proposal);
+    if (state !== "pending") return refusedBy(state, proposal);
     if (Date.now() >= until) return { ok: true, status: 202, value: { ...proposal, state } };
     await sleep(POLL_MS);
   }
 }
 
-function refusedBy({ proposal_id, state, votes }: AnswerTo<"proposal-get">): Refusal {
+function refusedBy(state: "rejected" | "expired", { proposal_id, votes }: AnswerTo<"proposal-get">): Refusal {
   const against = votes
     .filter(({ vote }) => vote === "no")
     .map(({ hub_id, reason }) => `${hub_id}: ${reason ?? "no reason"}`);
