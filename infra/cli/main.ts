@@ -4,9 +4,9 @@ import "../base/distant-hosts.ts";
 import { CommandError, EXIT, usageError } from "../base/errors.ts";
 import { endCommand } from "./after-command.ts";
 import { asksForJson, withJsonAfterCommand } from "./json-flag.ts";
+import { openProject } from "./open-project.ts";
 import { fail } from "./output.ts";
 import { programFor } from "./program.ts";
-import { loadProjectSecrets } from "./project.ts";
 
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   // Ignore EPIPE, which `mpreg route … | head` causes by closing the pipe early.
@@ -16,7 +16,7 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 const args = withJsonAfterCommand(process.argv.slice(2));
 const isJson = asksForJson(args);
 
-loadProjectSecrets()
+openProject(args)
   .then(() => programFor(args))
   .then((program) => program.parseAsync(args, { from: "user" }))
   .catch((error: unknown) => {

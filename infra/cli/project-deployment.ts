@@ -3,6 +3,7 @@ import { isPlaceholder } from "../../hub-core/base/config/index.ts";
 import { signingKey } from "../../hub-core/base/input/shared-key.ts";
 import type { Target } from "../base/api.ts";
 import { usageError } from "../base/errors.ts";
+import { inProject } from "../base/project-folder.ts";
 import { buildsOf } from "../base/rollout/region-health.ts";
 import { issueToken, type Role } from "../base/runtime/tokens.ts";
 import { previousDeployment } from "../deploy/changed-deployment.ts";
@@ -24,7 +25,7 @@ export async function deploymentToken({ federation, userKey }: Deployable, role:
 
 /** Null if the project has no addresses yet, or if `--url` is not one of them. No other URL may get its token. */
 export async function projectTarget(options: TargetOptions, role: Role): Promise<Target | null> {
-  const deployable = await topologyToDeploy(FEDERATION_FILE);
+  const deployable = await topologyToDeploy(inProject(FEDERATION_FILE));
   const { federation } = deployable;
   const token = options.token ?? (await deploymentToken(deployable, role));
   const regions = federation.regions.flatMap(({ id, url }) => (url === null ? [] : { id, url }));
@@ -57,7 +58,7 @@ function usable(regions: readonly { readonly id: string; readonly url: string }[
   if (first === undefined || real.length > 0) return real;
   throw usageError(
     [
-      `${FEDERATION_FILE}: the address of ${first.id}, ${first.url}, is a placeholder, so nothing was sent.`,
+      `${inProject(FEDERATION_FILE)}: the address of ${first.id}, ${first.url}, is a placeholder, so nothing was sent.`,
       "For your deployment, write your own workers_subdomain or the region's url into that file.",
       "For the federation of wrangler dev, give --url wrangler.",
       "For a local planet, first run npx --no-install mpreg start.",

@@ -1,9 +1,14 @@
-/** The folder that `mpreg init` has written. Commands that run in it find its files, secrets and deployment. */
+/** The folder that `mpreg init` has written. Commands that run in it, or below it, find its files, secrets and deployment. */
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { usageError } from "../base/errors.ts";
+import { join } from "node:path";
+import { CommandError, usageError } from "../base/errors.ts";
 import { CURRENT_ROSTER, ROSTER_FILE, SECRETS_FILE } from "../base/layout.ts";
-import { readText } from "../base/runtime/files.ts";
+import { inProject, nearestFolderWith } from "../base/project-folder.ts";
+import { quoted } from "../base/quoted.ts";
+import { readText, UnusablePath } from "../base/runtime/files.ts";
+import { entriesOf } from "../base/wrangler/folders.ts";
+import { DEFAULT_STATE_DIR, federationFile } from "../local/federation-state.ts";
 import { progress } from "./output.ts";
 import { parseSecrets } from "./secrets-file.ts";
 
@@ -11,14 +16,51 @@ export const FEDERATION_FILE = "mpreg-federation.yaml";
 export const SITES_FILE = "sites.yaml";
 export { SECRETS_FILE };
 
-/** Undefined outside a project. */
-export function projectFederation(): string | undefined {
-  return existsSync(FEDERATION_FILE) ? FEDERATION_FILE : undefined;
+const PROJECT_FILES = [FEDERATION_FILE, ROSTER_FILE];
+/** Commands have run in a folder with one of these, so it keeps its own state and keys. */
+const OWN_FILES = [DEFAULT_STATE_DIR, SECRETS_FILE, "wrangler.federation.json"];
+
+/** Returns the folder above the working directory that has the project, or a running planet. */
+export function projectAbove(): string | undefined {
+  const folder = nearestFolderWith([...PROJECT_FILES, ...OWN_FILES]);
+  if (folder === undefined || folder === ".") return undefined;
+  const isProject = [...PROJECT_FILES, federationFile(DEFAULT_STATE_DIR)].some((name) =>
+    existsSync(join(folder, name)),
+  );
+  return isProject ? folder : undefined;
 }
 
-/** The `commands.namespace` of the project's federation file. */
+/** Names a project that the command has not used, as a further line of an error. It is empty if there is none. */
+export function nearbyProjectAdvice(): string {
+  if (projectFederation() || hasServers()) return "";
+  // A Worker and its federation may have separate folders.
+  const beside = [".", ".."].flatMap((above) => entriesOf(above).map(({ name }) => join(above, name)));
+  const found = [nearestFolderWith(PROJECT_FILES) ?? "..", ...beside].filter((folder) =>
+    PROJECT_FILES.some((name) => existsSync(join(folder, name))),
+  );
+  const [folder] = found;
+  return folder === undefined || found.length > 1
+    ? ""
+    : `\nIf you mean the project in ${quoted(folder)}, run the command there`;
+}
+
+export function defaultStateDir(): string {
+  return inProject(DEFAULT_STATE_DIR);
+}
+
+function existing(name: string): string | undefined {
+  return existsSync(inProject(name)) ? inProject(name) : undefined;
+}
+
+/** Undefined outside a project. */
+export function projectFederation(): string | undefined {
+  return existing(FEDERATION_FILE);
+}
+
+/** The `commands.namespace` of the nearest federation file. It also holds in a subfolder that has its own state. */
 export async function commandNamespace(): Promise<string | undefined> {
-  const file = projectFederation();
+  const folder = nearestFolderWith(PROJECT_FILES);
+  const file = folder && join(folder, FEDERATION_FILE);
   // A command that is given its edge and its token must work even if it may not read the file.
   const text = file === undefined ? "" : await readText(file).catch(() => "");
   if (file === undefined || !/^[^#\n]*\bcommands\b/m.test(text)) return undefined;
@@ -31,11 +73,11 @@ export async function commandNamespace(): Promise<string | undefined> {
 }
 
 export function hasServers(): boolean {
-  return existsSync(ROSTER_FILE);
+  return existing(ROSTER_FILE) !== undefined;
 }
 
 export function projectSites(): string | undefined {
-  return (projectFederation() || hasServers()) && existsSync(SITES_FILE) ? SITES_FILE : undefined;
+  return projectFederation() || hasServers() ? existing(SITES_FILE) : undefined;
 }
 
 /** A git clone of a folder with servers has only its sites file. Advice to start a planet would mislead there. */
@@ -46,9 +88,17 @@ export async function refuseClone(): Promise<void> {
 
 /** Adds the project's secrets to the environment. A variable that is already set wins, so that CI needs no file. */
 export async function loadProjectSecrets(): Promise<void> {
-  if (!existsSync(SECRETS_FILE)) return;
-  const { values, errors, warnings } = parseSecrets(await readText(SECRETS_FILE), process.env);
-  if (errors.length > 0) throw usageError(errors.map((error) => `${SECRETS_FILE}:${error}`).join("\n"));
-  for (const warning of warnings) progress(`warning: ${SECRETS_FILE}:${warning}`);
+  const file = existing(SECRETS_FILE);
+  if (file === undefined) return;
+  const { values, errors, warnings } = parseSecrets(await readText(file), process.env);
+  if (errors.length > 0) throw usageError(errors.map((error) => `${file}:${error}`).join("\n"));
+  for (const warning of warnings) progress(`warning: ${file}:${warning}`);
   for (const [name, value] of values) if (value) process.env[name] = value;
+}
+
+/** A script in a subfolder that names its edge needs no project. A fault in the project's files is only a warning there. */
+export function tolerateAbove(error: unknown): null {
+  if (inProject() === "." || !(error instanceof CommandError || error instanceof UnusablePath)) throw error;
+  progress(`warning: ${error.message}`);
+  return null;
 }

@@ -8,10 +8,17 @@ import { CommandError, usageError } from "../base/errors.ts";
 import { INSTALLED_FILE } from "../base/layout.ts";
 import type { Access } from "../base/rollout/hub-duties.ts";
 import type { Role } from "../base/runtime/tokens.ts";
-import { DEFAULT_STATE_DIR, type FederationState, readFederationState } from "../local/federation-state.ts";
+import { type FederationState, readFederationState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
 import { regionNamed } from "./parse-name.ts";
-import { hasServers, projectFederation, refuseClone } from "./project.ts";
+import {
+  defaultStateDir,
+  hasServers,
+  nearbyProjectAdvice,
+  projectFederation,
+  refuseClone,
+  tolerateAbove,
+} from "./project.ts";
 import { mpregLine } from "./shell.ts";
 import { edgeUrl } from "./web-address.ts";
 
@@ -31,7 +38,7 @@ const LACKS_PORT =
   "this command does not work with --url wrangler. Run the federation's file in a wrangler dev of its own, and give its URL";
 
 export function stateDirOption(): Option {
-  return new Option("--state-dir <dir>", "where the local planet or node keeps its state").default(DEFAULT_STATE_DIR);
+  return new Option("--state-dir <dir>", "where the local planet or node keeps its state").default(defaultStateDir());
 }
 
 export function jsonOption(): Option {
@@ -89,7 +96,8 @@ export async function resolveTarget(options: TargetOptions, role: Role): Promise
     );
     if (server) return server;
   }
-  if (url !== undefined) return (given === null && (await deployedTarget(options, role))) || { url, token: given };
+  if (url !== undefined)
+    return (given === null && (await deployedTarget(options, role).catch(tolerateAbove))) || { url, token: given };
   const node = await nodeTarget(options, role);
   if (node) return node;
   const deployed = (await readFederationState(options.stateDir)) ? null : await deployedTarget(options, role);
@@ -103,7 +111,7 @@ export async function resolveTarget(options: TargetOptions, role: Role): Promise
 /** A local planet or another state directory comes before the folder's servers. */
 export async function addressesServers({ url, stateDir }: Pick<TargetOptions, "url" | "stateDir">): Promise<boolean> {
   if (!hasServers()) return false;
-  return url !== undefined || (stateDir === DEFAULT_STATE_DIR && !(await readFederationState(stateDir)));
+  return url !== undefined || (stateDir === defaultStateDir() && !(await readFederationState(stateDir)));
 }
 
 async function deployedTarget(options: TargetOptions, role: Role): Promise<Target | null> {
@@ -146,6 +154,6 @@ export async function localPlanet(stateDir: string): Promise<FederationState> {
   await refuseClone();
   const other = projectFederation() ? "deploy with npx --no-install mpreg deploy" : "name an edge with --url";
   throw new CommandError(
-    `no planet runs here (${stateDir}/federation.json is not there): start one with npx --no-install mpreg start, or ${other}`,
+    `no planet runs here (${stateDir}/federation.json is not there): start one with npx --no-install mpreg start, or ${other}${nearbyProjectAdvice()}`,
   );
 }

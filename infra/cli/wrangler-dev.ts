@@ -9,6 +9,7 @@ import { join } from "node:path";
 import type { Fetch } from "../../client/edge-options.ts";
 import type { Target } from "../base/api.ts";
 import { CommandError, usageError } from "../base/errors.ts";
+import { inProject } from "../base/project-folder.ts";
 import {
   CF_CONFIG,
   developmentCommand,
@@ -19,6 +20,7 @@ import {
 } from "../deploy/repository-files.ts";
 import { nodeObstacle } from "../deploy/wrangler.ts";
 import { afterCommand } from "./after-command.ts";
+import { nearbyProjectAdvice } from "./project.ts";
 
 const URL_IN_BINDING = "http://localhost";
 
@@ -33,10 +35,12 @@ async function open(): Promise<Target> {
   const folder = wranglerFolder();
   const script = developmentScript(folder);
   if (script === undefined)
-    throw usageError("--url wrangler works only in the folder in which mpreg init --worker or mpreg plan --write ran");
+    throw usageError(
+      `--url wrangler works only in the folder in which mpreg init --worker or mpreg plan --write ran${nearbyProjectAdvice()}`,
+    );
   const obstacle = nodeObstacle();
   if (obstacle) throw usageError(`--url wrangler needs ${obstacle}`);
-  if (folder.workerConfig?.endsWith(CF_CONFIG)) process.env[REGISTRY_VARIABLE] ??= REGISTRY;
+  if (folder.workerConfig?.endsWith(CF_CONFIG)) process.env[REGISTRY_VARIABLE] ??= inProject(REGISTRY);
   const fetch = await bindTo(script);
   const answer = await fetch(`${URL_IN_BINDING}/health`, {}).catch(() => null);
   await answer?.text();

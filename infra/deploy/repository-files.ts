@@ -1,10 +1,11 @@
 /** The files that `mpreg plan --write` writes for users who run wrangler themselves. */
 import { existsSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { basename, dirname, join, relative, sep } from "node:path";
+import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { parse, TomlError } from "smol-toml";
 import { type Federation, scriptOf } from "../../hub-core/base/config/index.ts";
 import { IS_BUILT, lastingPath, programFile, ROOT } from "../base/layout.ts";
+import { inProject } from "../base/project-folder.ts";
 import { quoted } from "../base/quoted.ts";
 import { readText, UnusablePath } from "../base/runtime/files.ts";
 import { InvalidTopology } from "../local/topology.ts";
@@ -39,7 +40,7 @@ const isGenerated = (file: string): boolean => existsSync(file) && isWrittenByMp
 export const isClone = (directory: string): boolean => !IS_BUILT && directory === ROOT;
 
 /** Returns the user's folder. A folder within a clone counts as the clone, unless it is a project of its own. */
-export function wranglerFolder(cwd = process.cwd()): WranglerFolder {
+export function wranglerFolder(cwd = resolve(inProject())): WranglerFolder {
   const isProject = [...WORKER_CONFIGS, BESIDE, "package.json"].some((name) => existsSync(join(cwd, name)));
   const directory = !IS_BUILT && cwd.startsWith(ROOT + sep) && !isProject ? ROOT : cwd;
   const path = (name: string): string => join(directory, name);

@@ -4,13 +4,14 @@ import { formatError, parseNodeFile, type SecurityConfig } from "../../../hub-co
 import { addressOf } from "../../../hub-core/base/network/endpoint-address.ts";
 import { usageError } from "../../../infra/base/errors.ts";
 import { CURRENT_ROSTER, ROSTER_FILE } from "../../../infra/base/layout.ts";
+import { inProject } from "../../../infra/base/project-folder.ts";
 import { readText, writeJson, writeWhole } from "../../../infra/base/runtime/files.ts";
 import { joinFileOf, joinText, type Roster, type Server } from "./join-file.ts";
 
 export async function readRoster(): Promise<Roster> {
-  if (!existsSync(ROSTER_FILE))
+  if (!existsSync(inProject(ROSTER_FILE)))
     throw usageError(`this is not the folder in which mpreg init --server ran. ${CURRENT_ROSTER}`);
-  return rosterIn(await readText(ROSTER_FILE));
+  return rosterIn(await readText(inProject(ROSTER_FILE)));
 }
 
 export function rosterIn(text: string): Roster {

@@ -10,6 +10,7 @@ import { parseSitesFile } from "../../../hub-core/services/files/sites-file.ts";
 import { call, callOk, problemError, type Target } from "../../../infra/base/api.ts";
 import { usageError } from "../../../infra/base/errors.ts";
 import { runAgent } from "../../../infra/cli/commands/catalog/agent.ts";
+import { namespaceOption } from "../../../infra/cli/namespace-option.ts";
 import { progress } from "../../../infra/cli/output.ts";
 import { wholeNumber } from "../../../infra/cli/parse-number.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../../infra/cli/target.ts";
@@ -44,7 +45,7 @@ export function exposeCommand(command: Command): Command {
     .option("--health <path>", "a page that shows whether the application works")
     .option("--id <id>", "the cluster's id (default: the service, this machine's name and the port)")
     .option("--place <place>", "where this machine is: a city, an airport or a cloud region")
-    .option("--namespace <name>", "the namespace to work in");
+    .addOption(namespaceOption());
   return withTarget(command).action(expose);
 }
 

@@ -1,6 +1,8 @@
 /** Finds the secrets that wrangler would publish now. Their files may be older than the Worker's configuration. */
+
 import { closeSync, existsSync, openSync, readSync } from "node:fs";
 import { basename, join } from "node:path";
+import { inProject } from "../project-folder.ts";
 import { entriesOf, shownPath, statOf } from "./folders.ts";
 import { ASSETS_IGNORE, isDeployable, matcher, publishedFiles } from "./published-files.ts";
 import { type PublishedFolder, publishedFolders } from "./published-folders.ts";
@@ -15,7 +17,7 @@ const HEAD_BYTES = 256;
 const NAMED_IN_WARNING = 5;
 
 /** Returns a warning for each published folder near this one that has secrets. */
-export function exposureWarnings(near = "."): string[] {
+export function exposureWarnings(near = inProject()): string[] {
   return publishedFolders([near]).flatMap((folder) => {
     const exposed = isDeployable(folder) ? secretsIn(folder) : [];
     if (exposed.length === 0) return [];

@@ -2,6 +2,7 @@
 import type { Command } from "commander";
 import { call, callOk, problemError, problemIn, type Target } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
+import { namespaceOption } from "../../namespace-option.ts";
 import { print, withProgress } from "../../output.ts";
 import { knownName, separateNames, suggestion } from "../../parse-name.ts";
 import { decimal } from "../../parse-number.ts";
@@ -15,6 +16,7 @@ interface SimulateOptions extends TargetOptions {
   readonly drain?: string[];
   readonly add?: string[];
   readonly demand?: string[];
+  readonly namespace?: string;
 }
 
 export function simulateCommand(command: Command): Command {
@@ -23,17 +25,21 @@ export function simulateCommand(command: Command): Command {
     .option("--drain <id...>", "hubs, clusters or regions that drain", separateNames)
     .option("--add <cluster...>", "new clusters, each as id:region:service@version:capacity", separateNames)
     .option("--demand <from:service:rps...>", "the traffic to assume (default: the current traffic)")
+    .addOption(namespaceOption("the namespace of --add and --demand"))
     .action(run);
 }
 
 async function run(options: SimulateOptions): Promise<void> {
-  const { fail = [], drain = [], add = [], demand } = options;
+  const { fail = [], drain = [], add = [], demand, namespace } = options;
   if (fail.length + drain.length + add.length + (demand?.length ?? 0) === 0)
     throw usageError(
       "name a change to simulate: --fail eu-west, --drain my-cluster, --add new-1:eu-west:checkout:500, or --demand London:checkout:200",
     );
   const target = await resolveTarget(options, "viewer");
-  const supposed = { add: add.map(addedOf), ...(demand && { demand: demand.map(demandOf) }) };
+  const supposed = {
+    add: add.map((text) => ({ ...addedOf(text), namespace })),
+    ...(demand && { demand: demand.map((text) => ({ ...demandOf(text), namespace })) }),
+  };
   const ask = (failing: string[], draining: string[]) =>
     withProgress(
       () => "simulating",

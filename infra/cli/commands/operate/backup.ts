@@ -5,6 +5,7 @@ import type { Restored } from "../../../../client/answers.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
 import { callOk, type InputOf, nullOn, problemIn, type Target } from "../../../base/api.ts";
 import { CommandError, usageError } from "../../../base/errors.ts";
+import { inProject } from "../../../base/project-folder.ts";
 import { readText, refuseUnwritable, unreadable } from "../../../base/runtime/files.ts";
 import { hideSecretFiles } from "../../../base/wrangler/secret-files.ts";
 import { BackupWriter, BadBackup, inspect, readBackup, unfinished } from "../../backup/backup-file.ts";
@@ -99,7 +100,10 @@ async function run(file: string, options: BackupOptions): Promise<void> {
       throw usageError(
         "a backup contains every value: encrypt it with --key-file or --passphrase-env, or pass --plain",
       );
-    const precious = [options.keyFile ?? [], FEDERATION_FILE, SITES_FILE, SECRETS_FILE].flat();
+    const precious = [
+      options.keyFile ?? [],
+      [FEDERATION_FILE, SITES_FILE, SECRETS_FILE].map((name) => inProject(name)),
+    ].flat();
     if (precious.some((each) => resolve(each) === resolve(file)) || file.endsWith(".join"))
       throw usageError(`${file} is not a backup, and would be overwritten. Name a new file for the backup`);
     await backupTo(file, secret, await resolveTarget(options, "admin"));

@@ -54,7 +54,14 @@ import { confirm } from "../../confirm.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { regionNamed, separateNames } from "../../parse-name.ts";
 import { durationMs } from "../../parse-time.ts";
-import { FEDERATION_FILE, projectFederation, projectSites, SECRETS_FILE, SITES_FILE } from "../../project.ts";
+import {
+  FEDERATION_FILE,
+  nearbyProjectAdvice,
+  projectFederation,
+  projectSites,
+  SECRETS_FILE,
+  SITES_FILE,
+} from "../../project.ts";
 import { deploymentToken } from "../../project-deployment.ts";
 import { type Column, table, wrapped } from "../../table.ts";
 import { jsonOption, stateDirOption, tokenOption } from "../../target.ts";
@@ -134,7 +141,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   // The demo planet has no address, and a new user should not be sent to edit it.
   if (topology === undefined && project === undefined && deployable.obstacles.length > 0 && !typed.dryRun)
     throw usageError(
-      `this folder has no ${FEDERATION_FILE}: write one with npx --no-install mpreg init --worker or --federation, or name a federation file`,
+      `this folder has no ${FEDERATION_FILE}: write one with npx --no-install mpreg init --worker or --federation, or name a federation file${nearbyProjectAdvice()}`,
     );
   const sites = await sitesToDeploy(ownSites ? [ownSites] : typed.sites, deployable.federation);
   const options = resolved({ verify: project !== undefined, ...typed }, deployable.federation, sites);

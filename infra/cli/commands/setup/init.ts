@@ -1,6 +1,7 @@
 /** `mpreg init`: writes the files that the other commands then find. For a site, it asks what the flags leave open. */
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { createInterface } from "node:readline/promises";
 import { domainToASCII } from "node:url";
 import { type Command, Option } from "commander";
@@ -27,15 +28,16 @@ import {
   needsOwnName,
   sitesText,
 } from "../../../deploy/first-files.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { hideAndReport } from "../../hide-secrets.ts";
 import { namespaceFilter } from "../../namespace-option.ts";
 import { print, progress } from "../../output.ts";
-import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../../project.ts";
+import { FEDERATION_FILE, projectAbove, SECRETS_FILE, SITES_FILE } from "../../project.ts";
 import { jsonOption } from "../../target.ts";
 import { webAddress } from "../../web-address.ts";
 import { type FederationOptions, initFederation } from "./init-federation.ts";
 
-interface InitOptions extends FederationOptions {
+interface InitOptions extends FederationOptions, Consent {
   /** One name, or a list of them. */
   readonly host?: string;
   readonly trialHost?: string;
@@ -48,6 +50,9 @@ interface InitOptions extends FederationOptions {
 
 const DELIVERIES = `proxy: a Worker sends each visitor to the nearest copy, and retries at once. Each request is billed.
 dns:   DNS names the healthy copies, and changes within 45 s. About 5 USD a month at any traffic.`;
+
+const OTHER_KINDS =
+  "For your Worker, run mpreg init --worker --namespace NAME. For a federation alone, run mpreg init --federation.";
 
 export function initCommand(command: Command): Command {
   const ofSites = ["host", "trialHost", "copy", "server", "port", "check", "delivery"];
@@ -101,10 +106,13 @@ function once(flag: string): (typed: string, earlier: string | undefined) => str
 async function init(typed: InitOptions): Promise<void> {
   if (typed.namespace !== undefined && !typed.worker && !typed.federation)
     throw usageError("--namespace needs --worker or --federation. A site's namespace is a key of its sites file");
+  await guardNesting(typed);
   if (typed.worker || typed.federation) return initFederation(typed);
   const present = [FEDERATION_FILE, SITES_FILE, SECRETS_FILE, ROSTER_FILE].filter((file) => existsSync(file));
   if (present.length > 0)
-    throw usageError(`this folder already has ${present.join(", ")}: edit the files, or use an empty folder`);
+    throw usageError(
+      `this folder already has ${present.join(", ")}: edit the files, or use an empty folder. To add what a Worker or a federation lacks, give --worker or --federation`,
+    );
   await refuseUnwritable(FEDERATION_FILE);
   if (typed.server || typed.port) return initServers(typed);
   const options = typed.host && typed.copy ? typed : await asked(typed);
@@ -130,6 +138,14 @@ async function init(typed: InitOptions): Promise<void> {
     files: [SITES_FILE, FEDERATION_FILE, SECRETS_FILE],
   };
   print(typed.json, body, () => summary(answers, regions, Boolean(options.trialHost)));
+}
+
+/** A second project has other keys, and by default the same scripts, so it is rarely meant. */
+async function guardNesting(consent: Consent): Promise<void> {
+  const above = projectAbove();
+  if (above === undefined || ![FEDERATION_FILE, ROSTER_FILE].some((file) => existsSync(join(above, file)))) return;
+  const loss = `this folder would get a federation of its own, so its commands would no longer reach the one in ${above}`;
+  await guard([loss], consent, `To complete that project, run the command in ${above}`);
 }
 
 async function initServers(typed: InitOptions): Promise<void> {
@@ -234,7 +250,7 @@ function copiesOf(typed: string): Copy[] {
 async function asked(typed: InitOptions): Promise<InitOptions> {
   if (!process.stdin.isTTY)
     throw usageError(
-      "cannot ask without a terminal: give --host, and --copy PLACE=URL for each copy, or --port and --server PLACE=ADDRESS for each server",
+      `cannot ask without a terminal. ${OTHER_KINDS}\nFor a site, give --host, and --copy PLACE=URL for each copy, or --port and --server PLACE=ADDRESS for each server`,
     );
   // Examples stand for the open answers, so that a mistake is found while it can still be corrected.
   const verify = (given: InitOptions): Declaration =>
@@ -242,6 +258,7 @@ async function asked(typed: InitOptions): Promise<InitOptions> {
       sitesText(answersOf({ host: "site.invalid", copy: ["London=copy.invalid"], ...typed, check: "/", ...given })),
     );
   verify({});
+  if (!typed.host && !typed.copy) progress(`These questions set up a site, and Ctrl-C ends them. ${OTHER_KINDS}`);
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   /** Repeats the question until `check` accepts the answer. A flag's value counts as the first answer. */
   const ask = async (question: string, check: (answer: string) => unknown, flag?: string): Promise<string> => {

@@ -23,7 +23,7 @@ import { readKeyFile } from "../../key-file.ts";
 import { print, progress } from "../../output.ts";
 import { separateNames } from "../../parse-name.ts";
 import { durationMs } from "../../parse-time.ts";
-import { projectFederation, SECRETS_FILE } from "../../project.ts";
+import { commandNamespace, nearbyProjectAdvice, projectFederation, SECRETS_FILE } from "../../project.ts";
 import { addressesServers, jsonOption, stateDirOption } from "../../target.ts";
 import { addRevocations } from "./revocations.ts";
 
@@ -31,8 +31,8 @@ type Role = TokenRequest["role"];
 
 interface TokenOptions {
   readonly role: Role;
-  readonly subject: string;
-  readonly namespace: readonly string[];
+  readonly subject?: string;
+  readonly namespace?: readonly string[];
   readonly cluster?: readonly string[];
   readonly service?: readonly string[];
   readonly verb: readonly string[];
@@ -71,7 +71,7 @@ const DEFAULTS: Settings = {
  */
 const ANY_PLACE = { nodeId: "any", region: "any", hubTier: "local", parentHub: "parent", listenHost: "127.0.0.1" };
 
-const several = (value: string, previous: readonly string[]): string[] => [...previous, value];
+const several = (value: string, previous: readonly string[] = []): string[] => [...previous, value];
 
 export function tokenCommand(command: Command): Command {
   command
@@ -88,8 +88,15 @@ export function tokenCommand(command: Command): Command {
       "with --role agent, a service that the agent may offer; may have one * and be repeated",
       separateNames,
     )
-    .option("--subject <name>", "whose token it is, for the audit log", process.env.USER || "mpreg")
-    .option("--namespace <name>", "limit the token to this namespace; may end in * and be repeated", several, [])
+    .option(
+      "--subject <name>",
+      "whose token it is, for the audit log and for a revocation (default: your user name, or an agent's first cluster)",
+    )
+    .option(
+      "--namespace <name>",
+      "limit the token to this namespace; may end in * and be repeated (default: no limit, but for an agent the folder's namespace, or else default)",
+      several,
+    )
     .option("--verb <verb>", "limit the role to read, write or admin; may be repeated", several, [])
     .option("--audience <name>", "the aud claim (default: security.authentication.audience)")
     .option(
@@ -114,25 +121,25 @@ export function tokenCommand(command: Command): Command {
   return command;
 }
 
-async function issue(options: TokenOptions, command: Command): Promise<void> {
+async function issue(options: TokenOptions): Promise<void> {
   const { role, audience } = options;
   const clusters = clustersOf(options);
   // Revocation by subject and the write limit then apply to one server, and not to everything that a person issued.
-  const subject =
-    clusters && command.getOptionValueSource("subject") === "default"
-      ? (clusters[0] as string)
-      : subjectOf(options.subject);
+  const subject = subjectOf(options.subject ?? clusters?.[0] ?? (process.env.USER || "mpreg"));
   const { key, security } = await signing(options);
   const signer: Signer | null =
     options.keyFile === undefined ? key : (await readKeyFile(options.keyFile, "token --key-file")).signer;
   if (signer === null)
     throw new CommandError(
-      "no key to sign with: start a planet or a node here, or give --state-dir, --config or --key-file, or set JWT_SECRET_KEY",
+      `no key to sign with: start a planet or a node here, or give --state-dir, --config or --key-file, or set JWT_SECRET_KEY${nearbyProjectAdvice()}`,
     );
   const limits = {
     ...(clusters && { clusters }),
     ...(options.service && { services: options.service }),
-    namespaces: clusters && options.namespace.length === 0 ? [DEFAULT_NAMESPACE] : namespaces(options.namespace),
+    namespaces:
+      clusters && !options.namespace
+        ? [(await commandNamespace()) ?? DEFAULT_NAMESPACE]
+        : namespaces(options.namespace ?? []),
     verbs: verbs(
       options.verb.map((verb) => verb.toLowerCase()),
       role,
@@ -254,6 +261,6 @@ async function signing(options: TokenOptions): Promise<Signing> {
   if (key !== null || options.keyFile !== undefined) return { key, security };
   const other = isFederation ? "--key-file" : "--key-file, or the --state-dir of a node that has created its own key";
   throw usageError(
-    `${config} names no secret_key: ${isFederation ? `copy ${SECRETS_FILE} into this folder, or ` : ""}set JWT_SECRET_KEY to the one that was deployed, or give ${other}`,
+    `${config} names no secret_key: ${isFederation ? `copy ${SECRETS_FILE} into its folder, or ` : ""}set JWT_SECRET_KEY to the one that was deployed, or give ${other}`,
   );
 }

@@ -262,7 +262,7 @@ async function refuseRemovals(preview: Preview): Promise<void> {
 /** A second file in the folder is usually meant as an addition, but an apply replaces the whole namespace. */
 async function refuseSecondFile(file: string, preview: Preview): Promise<void> {
   const main = projectSites();
-  if (main === undefined || resolve(file) === resolve(main)) return;
+  if (main !== SITES_FILE || resolve(file) === resolve(main)) return;
   // The main file is not parsed, because this run may lack its variables.
   const words = (await readText(main)).toLowerCase().split(/[^\w.*-]+/);
   const { dropped_hosts = [] } = await preview();

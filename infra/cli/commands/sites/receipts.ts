@@ -9,6 +9,7 @@ import { readDisposableJson, writeJson } from "../../../base/runtime/files.ts";
 import { DEFAULT_STATE_DIR } from "../../../local/federation-state.ts";
 import { confirm, isInCi } from "../../confirm.ts";
 import { progress } from "../../output.ts";
+import { defaultStateDir } from "../../project.ts";
 import { visibleLine } from "../../visible.ts";
 
 const MAX_FEDERATIONS = 50;
@@ -30,7 +31,7 @@ export async function withReceipts(
   if (stateDir === undefined) return send({});
   const fileIn = (directory: string): string => join(directory, "applied", `${namespace}.json`);
   const beside =
-    source && source !== "-" && stateDir === DEFAULT_STATE_DIR && fileIn(join(dirname(source), DEFAULT_STATE_DIR));
+    source && source !== "-" && stateDir === defaultStateDir() && fileIn(join(dirname(source), DEFAULT_STATE_DIR));
   const file = beside && existsSync(beside) ? beside : fileIn(stateDir);
   const kept = String(await readDisposableJson(file)).match(/\d+\.\d+\.\d+/g) ?? [];
   // A pipeline owns its file, also if its runner keeps the folder. A person in a new clone can be asked.

@@ -1,0 +1,192 @@
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { ROOT } from "../base/layout.ts";
+import { inProject, setProjectFolder } from "../base/project-folder.ts";
+import { deployable } from "../deploy/deployable.ts";
+import { wranglerFolder } from "../deploy/repository-files.ts";
+import { testEdge } from "./commands/edge.test-helper.ts";
+import { openProject } from "./open-project.ts";
+import { programFor } from "./program.ts";
+import { commandNamespace, defaultStateDir, nearbyProjectAdvice, projectSites } from "./project.ts";
+
+const PLAIN = readFileSync(join(ROOT, "infra/topologies/three-regions.yaml"), "utf8");
+const SHOP = `${PLAIN}commands: { namespace: shop }\n`;
+const edge = testEdge();
+let top = "";
+let errors = "";
+
+function write(files: Readonly<Record<string, string>>): void {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(top, name)), { recursive: true });
+    writeFileSync(join(top, name), text);
+  }
+}
+
+async function run(line: string): Promise<string> {
+  const args = line.split(" ");
+  let out = "";
+  vi.spyOn(process.stdout, "write").mockImplementation((text) => Boolean((out += String(text))));
+  await openProject(args);
+  await (await programFor(args)).parseAsync(args, { from: "user" });
+  return out;
+}
+
+beforeEach(() => {
+  top = realpathSync(mkdtempSync(join(tmpdir(), "mpreg-project-")));
+  write({
+    "shop/mpreg-federation.yaml": SHOP,
+    "shop/mpreg-secrets.env": `JWT_SECRET_KEY=${"k".repeat(64)}\n`,
+    "shop/sites.yaml": "",
+    "shop/src/pages/index.ts": "",
+  });
+  process.chdir(join(top, "shop/src/pages"));
+  for (const name of ["JWT_SECRET_KEY", "MPREG_URL", "MPREG_CONFIRM"]) vi.stubEnv(name, undefined);
+  errors = "";
+  vi.spyOn(process.stderr, "write").mockImplementation((text) => Boolean((errors += String(text))));
+});
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  setProjectFolder(".");
+  process.chdir(ROOT);
+  rmSync(top, { recursive: true });
+});
+
+test("a subfolder uses the project's secrets, sites file, state and wrangler files", async () => {
+  await openProject(["status"]);
+  expect(process.env.JWT_SECRET_KEY).toBe("k".repeat(64));
+  expect([projectSites(), defaultStateDir()]).toEqual(["../../sites.yaml", "../../.mpreg"]);
+  expect(wranglerFolder().directory).toBe(join(top, "shop"));
+});
+
+test("a path that the user types is relative to the subfolder", async () => {
+  write({ "shop/src/pages/sites.yaml": "sites: []\nservices: [{ name: web }]\n" });
+  expect(await run("validate-config sites.yaml")).toContain("sites.yaml: ok");
+});
+
+test.each([
+  ["deploy --dry-run --wait 1m", "../.."],
+  ["plan --sites a.yaml b.yaml", "../.."],
+  ["start --detach", "../.."],
+  ["lock a -- tool --state-dir x", "../.."],
+  ["deploy staging.yaml", "."],
+  ["plan --write staging.yaml", "."],
+  ["start --topology=other.yaml", "."],
+  ["status --state-dir other", "."],
+  ["start-node --config node.yaml", "."],
+  ["init --worker", "."],
+])("the project of %s is in %s", async (line, folder) => {
+  await openProject(line.split(" "));
+  expect(inProject()).toBe(folder);
+});
+
+test.each(["src/.git", "src/pages/.mpreg/applied/default.json", "src/mpreg-secrets.env"])(
+  "the search for the project ends at %s",
+  async (file) => {
+    write({ [`shop/${file}`]: "" });
+    await openProject(["status"]);
+    expect(inProject()).toBe(".");
+  },
+);
+
+test("a nested project comes before the outer one", async () => {
+  write({ "shop/src/mpreg-federation.yaml": PLAIN });
+  await openProject(["status"]);
+  expect([inProject(), await commandNamespace()]).toEqual(["..", undefined]);
+});
+
+test("the search enters neither the home folder nor a folder that everyone may write", async () => {
+  vi.stubEnv("HOME", join(top, "shop"));
+  expect(await commandNamespace()).toBeUndefined();
+  vi.stubEnv("HOME", top);
+  expect(await commandNamespace()).toBe("shop");
+  chmodSync(join(top, "shop"), 0o777);
+  expect(await commandNamespace()).toBeUndefined();
+});
+
+test("a running planet is found without a federation file, but start does not join it", async () => {
+  write({ "clone/.mpreg/federation.json": "{}", "clone/docs/a.md": "" });
+  process.chdir(join(top, "clone/docs"));
+  await openProject(["start"]);
+  expect(inProject()).toBe(".");
+  await openProject(["status"]);
+  expect(inProject()).toBe("..");
+});
+
+test("broken secrets above do not stop a script that names its edge", async () => {
+  write({ "shop/mpreg-secrets.env": 'JWT_SECRET_KEY="unclosed\n' });
+  await expect(openProject(["status"])).rejects.toThrow("../../mpreg-secrets.env:1");
+  await openProject(["status", "--url", "http://127.0.0.1:1"]);
+  expect(errors).toContain("warning: ../../mpreg-secrets.env:1");
+});
+
+test("a Worker's folder beside the federation's is told where the project is", () => {
+  write({ "worker/wrangler.jsonc": "{}" });
+  process.chdir(join(top, "worker"));
+  expect(nearbyProjectAdvice()).toContain("the project in ../shop");
+});
+
+test("init in a subfolder asks before it hides the project", async () => {
+  vi.stubEnv("MPREG_CONFIRM", "1");
+  await expect(run("init --federation")).rejects.toThrow("run the command in ../..");
+  expect(errors).toContain("would no longer reach the one in ../..");
+});
+
+test("init writes the namespace into a new file, and only names it for an existing one", async () => {
+  write({ "new/a": "", "old/mpreg-federation.yaml": PLAIN });
+  process.chdir(join(top, "new"));
+  await run("init --federation --namespace 007");
+  expect(await commandNamespace()).toBe("007");
+  process.chdir(join(top, "old"));
+  await run("init --federation --namespace shop");
+  expect(errors).toContain("\n  commands: { namespace: shop }");
+  expect(readFileSync("mpreg-federation.yaml", "utf8")).toBe(PLAIN);
+});
+
+test.each([
+  "route --service web --from London",
+  "export",
+  "sites --versions",
+  "rollback",
+  "canary stop web",
+  "canary clear web",
+  "dns resume",
+  "services promote web web-1 --dry-run",
+  "simulate --demand London:web:5",
+])("%s uses the folder's namespace, unless it has --namespace", async (line) => {
+  edge.says = () => [400, { status: 400, code: "invalid_request" }];
+  const sent = async (...flags: string[]): Promise<string> => {
+    edge.asked.length = 0;
+    await edge.run(...line.split(" "), ...flags);
+    return edge.asked.map(({ url, text }) => url + text).join();
+  };
+  expect(await sent()).toContain("shop");
+  expect(await sent("--namespace", "billing")).toMatch(/^(?!.*shop).*billing/);
+});
+
+test.each(["clusters", "sites", "incidents", "traffic", "requests", "canary", "dns", "notifications"])(
+  "%s lists all namespaces",
+  async (line) => {
+    edge.says = () => [400, { status: 400, code: "invalid_request" }];
+    await edge.run(line);
+    expect(edge.asked[0]?.url).not.toContain("namespace");
+  },
+);
+
+test("only an agent's token is limited to the folder's namespace", async () => {
+  const limitOf = async (flags: string): Promise<unknown> => JSON.parse(await run(`token --json ${flags}`)).namespaces;
+  expect(await limitOf("--role agent --cluster web-1")).toEqual(["shop"]);
+  expect(await limitOf("--role operator")).toEqual([]);
+});
+
+test("a mistake in the section is refused, instead of leading to the namespace default", async () => {
+  write({ "shop/mpreg-federation.yaml": `${PLAIN}commands: { namspace: shop }\n` });
+  await expect(commandNamespace()).rejects.toThrow("did you mean namespace?");
+});
+
+test("the section changes nothing that is deployed", () => {
+  const text = `${PLAIN}commands: { namespace: "\${TEAM}" }\n`;
+  expect(deployable(text, "a.yaml", { TEAM: "shop" })).toEqual(deployable(PLAIN, "a.yaml"));
+});
