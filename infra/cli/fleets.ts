@@ -8,6 +8,7 @@ import { bundleWorker } from "../base/runtime/bundle.ts";
 import { useStateDirectory } from "../base/runtime/files.ts";
 import { exposureWarnings } from "../base/wrangler/published-secrets.ts";
 import { buildConsole } from "../build/console/build.ts";
+import { bindingLosses } from "../deploy/bound-workers.ts";
 import {
   deployedNow,
   lossesOf,
@@ -27,6 +28,7 @@ import { planetToken } from "../local/planet-token.ts";
 import { loadTopology } from "../local/topology.ts";
 import { openAccount, refuseForeignRegions } from "./commands/run/deploy-account.ts";
 import { refreshWranglerFiles, topologyToDeploy } from "./commands/run/plan.ts";
+import { type Consent, guard } from "./guard.ts";
 import { progress } from "./output.ts";
 import { deploymentToken } from "./project-deployment.ts";
 import { mpregLine } from "./shell.ts";
@@ -34,7 +36,7 @@ import { localPlanet } from "./target.ts";
 
 export interface Fleet {
   /** Runs before the first region changes, and not in a dry run. */
-  readonly prepare?: () => Promise<void>;
+  readonly prepare?: (regions: readonly string[], consent: Consent) => Promise<void>;
   readonly installer: Installer;
   readonly regions: readonly UpdatedRegion[];
   /** The region of the global hub. */
@@ -93,12 +95,14 @@ export async function deployedFleet(topology: string, stateDir: string, given: s
     const tiers = byTier(federation.hubs.filter(({ region }) => region === id));
     return { id, url: url ?? "", hubs: hubsOf(federation, id), token: () => token, tiers };
   });
-  const prepare = async (): Promise<void> => {
+  const prepare = async (chosen: readonly string[], consent: Consent): Promise<void> => {
     const obstacle = nodeObstacle();
     if (obstacle !== null) throw usageError(`an update on Cloudflare needs ${obstacle}`);
     const account = await openAccount(deployable);
     // The key needs no check here, because a region refuses the drain if the token is not its own.
     if (previous === null) await refuseForeignRegions(account, federation.name, regions, undefined);
+    const cutOff = await bindingLosses(account, { previous, next: federation, regions: chosen }, progress);
+    await guard(cutOff, consent, `Correct ${topology}, or first change the binding of each Worker`);
     const ids = regions.map(({ id }) => id);
     await prepareEdgeCopies(account, config, ids, progress).catch((error: unknown) => {
       if (!(error instanceof AccountProblem)) throw error;

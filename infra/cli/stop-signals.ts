@@ -29,3 +29,18 @@ export function onStopSignal(
     });
   }
 }
+
+/** If a signal arrives during `work`, calls `report`, and then lets the signal end the process as usual. */
+export async function reportingInterruption<T>(report: () => void, work: () => Promise<T>): Promise<T> {
+  const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+  const release = (): void => {
+    for (const signal of signals) process.off(signal, end);
+  };
+  const end = (signal: NodeJS.Signals): void => {
+    release();
+    report();
+    process.kill(process.pid, signal);
+  };
+  for (const signal of signals) process.on(signal, end);
+  return work().finally(release);
+}

@@ -1,5 +1,15 @@
 /** Chooses the Cloudflare account of a deployment, and reads its subdomain, zones, plan and permissions. */
-import { ABSENT, AccountProblem, ApiRefusal, type CloudflareApi, FORBIDDEN, unless } from "./cloudflare-api.ts";
+import type { Role } from "../base/runtime/tokens.ts";
+import {
+  ABSENT,
+  AccountProblem,
+  ApiRefusal,
+  type CloudflareApi,
+  FORBIDDEN,
+  LOOK_UP,
+  type Persistence,
+  unless,
+} from "./cloudflare-api.ts";
 
 export interface Account {
   readonly api: CloudflareApi;
@@ -35,7 +45,11 @@ export const PERMISSIONS = {
 
 export async function chooseAccount(api: CloudflareApi, { id, subdomain, host }: Clues): Promise<Account> {
   const accountOf = (id: string, name: string): Account => ({ api, id, name, path: `/accounts/${id}` });
-  if (id) return accountOf(id, id);
+  if (id) {
+    // A token need not be allowed to read the name.
+    const found = await api.call<{ name?: string }>("GET", `/accounts/${id}`, undefined, LOOK_UP).catch(() => null);
+    return accountOf(id, found?.name ?? id);
+  }
   const listed = await api.list<{ id: string; name: string }>("/accounts").catch((error: unknown) => {
     if (!(error instanceof ApiRefusal) || error.status >= 429) throw error;
     throw new AccountProblem(
@@ -116,11 +130,23 @@ export interface Binding {
   readonly name: string;
   readonly text?: string;
   readonly namespace_id?: string;
+  readonly service?: string;
+  readonly entrypoint?: string;
+  readonly props?: { readonly role?: Role };
 }
 
 /** Null if the script is not deployed. */
-export async function bindingsOf({ api, path }: Account, script: string): Promise<readonly Binding[] | null> {
-  const settings = api.call<{ bindings?: Binding[] }>("GET", `${path}/workers/scripts/${script}/settings`);
+export async function bindingsOf(
+  { api, path }: Account,
+  script: string,
+  persistence?: Persistence,
+): Promise<readonly Binding[] | null> {
+  const settings = api.call<{ bindings?: Binding[] }>(
+    "GET",
+    `${path}/workers/scripts/${script}/settings`,
+    undefined,
+    persistence,
+  );
   const found = await unless(ABSENT, settings);
   return found && (found.bindings ?? []);
 }

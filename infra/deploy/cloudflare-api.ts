@@ -26,8 +26,14 @@ interface Envelope<T> {
   readonly result_info?: Readonly<Partial<Record<"page" | "per_page" | "total_pages" | "total_count", number>>>;
 }
 
-const CALL_TIMEOUT_MS = 30_000;
-const ATTEMPTS = 5;
+export interface Persistence {
+  readonly timeoutMs: number;
+  readonly attempts: number;
+}
+
+const USUAL: Persistence = { timeoutMs: 30_000, attempts: 5 };
+/** For a question that only adds to a message, so that it does not hold up a command. */
+export const LOOK_UP: Persistence = { timeoutMs: 5_000, attempts: 1 };
 /** Cloudflare blocks a token for five minutes when it exceeds the rate limit. */
 const LONGEST_WAIT_S = 300;
 
@@ -45,8 +51,8 @@ export class CloudflareApi {
     this.#onWait = onWait;
   }
 
-  async call<T>(method: string, path: string, body?: object): Promise<T> {
-    return (await this.#send<T>(method, path, body)).result;
+  async call<T>(method: string, path: string, body?: object, persistence?: Persistence): Promise<T> {
+    return (await this.#send<T>(method, path, body, persistence)).result;
   }
 
   /** Reads every page. */
@@ -64,13 +70,13 @@ export class CloudflareApi {
     }
   }
 
-  async #send<T>(method: string, path: string, body?: object): Promise<Envelope<T>> {
+  async #send<T>(method: string, path: string, body?: object, { timeoutMs, attempts } = USUAL): Promise<Envelope<T>> {
     for (let attempt = 1; ; attempt++) {
       const response = await fetchAsMpreg(this.#base + path, {
         method,
         headers: { ...this.#headers, "content-type": "application/json" },
         ...(body && { body: JSON.stringify(body) }),
-        signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
+        signal: AbortSignal.timeout(timeoutMs),
       }).catch((error: unknown) => {
         throw new AccountProblem(`Cloudflare's API at ${this.#base} does not answer (${reasonOf(error)})`);
       });
@@ -80,7 +86,7 @@ export class CloudflareApi {
       if (ok && (envelope.success ?? method === "DELETE")) return envelope;
       // After a server error, a write may have happened.
       const mayRepeat = status === 429 || (status >= 500 && method === "GET");
-      if (!mayRepeat || attempt === ATTEMPTS)
+      if (!mayRepeat || attempt === attempts)
         throw new ApiRefusal(`${method} ${path.split("?")[0]}`, status, envelope.errors);
       const seconds = Math.min(Number(headers.get("retry-after")) || attempt, LONGEST_WAIT_S);
       this.#onWait(seconds);

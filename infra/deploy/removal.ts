@@ -2,7 +2,7 @@
 import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { type Account, type Binding, bindingsOf, copyAmong, namespacesOf, type Zone, zoneOf } from "./account.ts";
 import { type DnsRecord, domainsOf, type Replaced, recordsNamed, recordText, routesOf } from "./claims.ts";
-import { ABSENT, FORBIDDEN, unless } from "./cloudflare-api.ts";
+import { ABSENT, FORBIDDEN, LOOK_UP, unless } from "./cloudflare-api.ts";
 import { isWildcardHost } from "./deployable-sites.ts";
 import { ownRecords } from "./routed-sites.ts";
 import { hostsIn } from "./site-script.ts";
@@ -17,11 +17,18 @@ export interface Removal {
   readonly steps: readonly RemovalStep[];
   /** Scripts that have the name of one of the regions, but were not deployed for this federation. */
   readonly foreign: readonly string[];
+  /** The scripts that the steps delete. */
+  readonly scripts: readonly string[];
 }
 
 /** A region's script name lacks the federation's name. The id of its rate limit is derived from that name. */
 export function isRegionOf(federation: string, bindings: readonly Binding[]): boolean {
   return bindings.some(({ namespace_id }) => namespace_id === String(numberOf(federation)));
+}
+
+export function scriptsOf({ name, regions }: Pick<Federation, "name" | "regions">): string[] {
+  const shared = (["sites", "checks", "tunnels"] as const).map((kind) => sharedScriptOf(kind, name));
+  return [...regions.map(({ id }) => scriptOf(id)), ...shared];
 }
 
 /** `regions` also has those that were deployed and then taken out of the file. */
@@ -85,7 +92,22 @@ export async function removalOf(
     .flatMap((script) => copyAmong(namespaces ?? [], script, script === sites ? "site" : "edge") ?? []);
   for (const { id, title } of copies)
     steps.push(deletion(`the KV namespace ${title}`, `${path}/storage/kv/namespaces/${id}`));
-  return { steps, foreign };
+  return { steps, foreign, scripts: [...own.keys()] };
+}
+
+/**
+ * Scripts of regions that were deployed under this federation's name, but are not among `regions`. They are not removed,
+ * because a second federation may have the same name.
+ */
+export async function strayRegions(
+  account: Account,
+  { name, regions }: Pick<Federation, "name" | "regions">,
+): Promise<string[]> {
+  const all = await account.api.call<{ id: string }[]>("GET", `${account.path}/workers/scripts`, undefined, LOOK_UP);
+  const known = scriptsOf({ name, regions });
+  const others = all.map(({ id }) => id).filter((id) => id.startsWith(scriptOf("")) && !known.includes(id));
+  const bindings = await Promise.all(others.map((script) => bindingsOf(account, script, LOOK_UP)));
+  return others.filter((_, i) => isRegionOf(name, bindings[i] ?? []));
 }
 
 /** Leaves a host alone that its owner has pointed elsewhere in the meantime. */

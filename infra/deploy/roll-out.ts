@@ -12,7 +12,7 @@ export interface RollOut {
 }
 
 export interface RollOutOptions extends Omit<DeployOptions, "progress"> {
-  /** On a first deployment, the regions that must have joined each other by the end. */
+  /** If the regions cannot link before all are uploaded, those that must have joined each other by the end. */
   readonly founding: readonly RegionAddress[];
   readonly progress: (region: string, doing: string) => void;
   readonly done: (region: string) => void;

@@ -92,20 +92,22 @@ export async function deploySiteScript(step: SiteStep, federation: Federation, e
   await wrangler(script.tool, SITES, ["deploy"], setsKey ? keys : {});
 }
 
+export async function askFeed(url: string, peerKeys: readonly string[]): Promise<Response> {
+  const request: FeedRequest = { protocol_version: NEWEST_VERSION, rules_digest: null, digests: [], unreachable: [] };
+  return fetchAsMpreg(new URL(FEED_PATH, url), {
+    method: "POST",
+    headers: { authorization: `Bearer ${await feedToken(peerKeys)}`, "content-type": "application/json" },
+    body: JSON.stringify(request),
+    signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
+  });
+}
+
 /** Asks as the site script will, which also proves that the regions accept its key. */
 export async function feedOf({ regions }: Federation, peerKeys: readonly string[]): Promise<FeedAnswer> {
-  const request: FeedRequest = { protocol_version: NEWEST_VERSION, rules_digest: null, digests: [], unreachable: [] };
-  const headers = { authorization: `Bearer ${await feedToken(peerKeys)}`, "content-type": "application/json" };
   const failures: string[] = [];
   for (const { id, url } of regions) {
     try {
-      const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
-      const response = await fetchAsMpreg(new URL(FEED_PATH, url ?? ""), {
-        method: "POST",
-        headers,
-        body: JSON.stringify(request),
-        signal,
-      });
+      const response = await askFeed(url ?? "", peerKeys);
       if (!response.ok) throw new Error(REFUSALS[response.status] ?? `answers ${response.status}`);
       return (await response.json()) as FeedAnswer;
     } catch (error) {

@@ -3,6 +3,7 @@ import type { Federation } from "../../hub-core/base/config/index.ts";
 import { type RegionAddress, troubles, type Wanted } from "../base/rollout/region-health.ts";
 import { hubsOf } from "./plan.ts";
 import { inOrder } from "./roll-out-order.ts";
+import { askFeed } from "./site-step.ts";
 import { secretsThere, type Wrangler } from "./wrangler.ts";
 
 export interface RegionStep extends RegionAddress {
@@ -53,4 +54,18 @@ export async function survey(federation: Federation, options: SurveyOptions): Pr
     steps.push({ ...address, missingSecrets, change: there === null ? "new" : current ? "current" : "update" });
   }
   return inOrder(steps, federation, canary);
+}
+
+/** The running regions that accept none of these peer keys. A region that does not answer is not among them. */
+export async function regionsWithOtherKey(
+  regions: readonly Pick<RegionAddress, "id" | "url">[],
+  peerKeys: readonly string[],
+): Promise<string[]> {
+  const refuses = async (url: string): Promise<boolean> => {
+    const response = await askFeed(url, peerKeys).catch(() => null);
+    await response?.body?.cancel();
+    return response?.status === 401;
+  };
+  const refusals = peerKeys.length > 0 ? await Promise.all(regions.map(({ url }) => refuses(url))) : [];
+  return regions.filter((_, i) => refusals[i]).map(({ id }) => id);
 }

@@ -72,6 +72,7 @@ export async function mpreg(
   state: PlatformState,
   env: Record<string, string>,
   args: readonly string[],
+  cwd?: string,
 ): Promise<Ended> {
   await writeFile(join(directory, "state.json"), JSON.stringify(state));
   await writeFile(join(directory, "calls.jsonl"), "");
@@ -86,6 +87,7 @@ export async function mpreg(
       ...api.env,
       ...env,
     },
+    cwd,
     stdio: ["ignore", "pipe", "pipe"],
   });
   let told = "";

@@ -1,13 +1,27 @@
 /** Tests `mpreg deploy` against a fake platform. These tests never contact Cloudflare. */
-import { readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { parse } from "smol-toml";
 import { expect, onTestFinished, test } from "vitest";
+import { recordDeployment } from "../../infra/deploy/changed-deployment.ts";
 import { readDeployable } from "../../infra/deploy/deployable.ts";
 import { readSecrets, recordKeys, secretsRefusal } from "../../infra/deploy/uploaded-secrets.ts";
 import { wranglerCall } from "../../infra/deploy/wrangler-call.ts";
-import { ALL_OLD, cloudflare, deploy, did, KEYS, pathOf, run, state, TOPOLOGY, useFakePlatform } from "./command.ts";
+import { numberOf } from "../../infra/deploy/wrangler-toml.ts";
+import {
+  ALL_OLD,
+  cloudflare,
+  deploy,
+  did,
+  KEYS,
+  mpreg,
+  pathOf,
+  run,
+  state,
+  TOPOLOGY,
+  useFakePlatform,
+} from "./command.ts";
 import type { PlatformState } from "./fake-platform.ts";
-import { ACCOUNT, type Script } from "./stand-in/api.ts";
+import { ACCOUNT, type Binding, type Script } from "./stand-in/api.ts";
 
 useFakePlatform();
 
@@ -36,6 +50,7 @@ test("an update begins with the smallest region, and stops at the first that is 
   for (const script of ["mpreg-small", "mpreg-large"])
     expect(told).toContain(`npx wrangler rollback --name ${script} --durable-objects-code-update-mode immediate`);
   expect(told).not.toContain("mpreg-center");
+  expect(told).toMatch(/small: runs build \w+\n +large: has build \w+, but is not healthy yet\n +center: is unchanged/);
 });
 
 test("what the platform refuses is told in its words", async () => {
@@ -119,6 +134,8 @@ test("a region that is not well after a rolling update is rolled back, undrained
   const { code, told, calls } = await update({ regions: ALL_OLD, ill: ["large"] }, "--timeout", "1");
   expect(code).toBe(1);
   expect(told).toContain("large: failed, and was rolled back");
+  expect(told).toContain("large runs build old, not drained");
+  expect(told).not.toContain("undrain");
   expect(did(calls)).toEqual(["deploy small", "deploy large", "rollback version-old large"]);
   const { regions } = await state();
   expect(regions.large).toMatchObject({ build: "old", draining: false });
@@ -215,4 +232,115 @@ test("destroy deletes the edges' KV namespaces, except that of another federatio
   withEdgeCopies();
   expect((await run("destroy", { regions: {} }, {}, ["--yes"])).code).toBe(0);
   expect(cloudflare.namespaces.map(({ id }) => id)).toEqual(["center"]);
+});
+
+test("a rolling update that cannot roll back names the drained hubs, and the command that undrains them", async () => {
+  const platform = { regions: ALL_OLD, ill: ["small"], refusesRollback: true };
+  const { code, told } = await update(platform, "--timeout", "0.5");
+  expect([code, (await state()).regions.small?.draining]).toEqual([1, true]);
+  expect(told).toMatch(/small runs build \w{12}, still drained: regional-small\n +large runs build old, not drained/);
+  expect(told).toContain("mpreg undrain small --url https://mpreg-small.acme.workers.dev");
+});
+
+test("an interrupted deployment or rolling update says in which state each region is", async () => {
+  const platform = { regions: ALL_OLD, interruptedAt: "large" };
+  const deployed = await deploy(platform, KEYS, "--yes", "--renew-secrets");
+  expect(deployed.told).toMatch(
+    /small: runs .* new secrets\n +large: its upload did not finish.*\n +center: .* old secrets/,
+  );
+  expect(deployed.code).toBeNull();
+  const updated = await update(platform);
+  expect(updated.told).toMatch(/small: updated\n +large: .* may still be drained\n +center: not touched/);
+  expect([updated.code, updated.told]).toEqual([1, expect.stringContaining("mpreg undrain large --url")]);
+});
+
+test("after the keys were lost, --renew-secrets uploads every region before it waits for their links", async () => {
+  const platform = { regions: ALL_OLD, needsSameBuild: true, feed: { key: "a key that was lost", hosts: [] } };
+  const { code, told, calls } = await deploy(platform, KEYS, "--yes", "--renew-secrets", "--wait", "0.5");
+  expect([code, did(calls).length]).toEqual([0, 3]);
+  expect(told).toContain("MPREG_PEER_KEY differs from that of center, large, small");
+  const rotation = { ...KEYS, MPREG_PEER_KEY_PREVIOUS: platform.feed.key };
+  const careful = await deploy(platform, rotation, "--yes", "--renew-secrets", "--wait", "0.5");
+  expect([careful.code, did(careful.calls)]).toEqual([1, ["deploy small"]]);
+  expect(careful.told).not.toContain("differs from");
+});
+
+/** The named regions run in the account, and the Worker `storefront` is an operator at `small`. */
+function withBoundWorker(...regions: string[]): void {
+  const put = (name: string, binding: Binding): unknown =>
+    cloudflare.scripts.set(name, { bindings: [binding] } as unknown as Script);
+  for (const id of regions)
+    put(`mpreg-${id}`, { type: "ratelimit", name: "CLIENT_RATE", namespace_id: String(numberOf("deployed")) });
+  const props = { role: "operator" };
+  put("storefront", { type: "service", name: "MPREG", service: "mpreg-small", entrypoint: "Api", props });
+  onTestFinished(async () => {
+    Object.assign(cloudflare, { boundByPages: [], faults: [] });
+    cloudflare.scripts.clear();
+    await writeFile(pathOf("topology.yaml"), TOPOLOGY);
+    await rm(pathOf("state"), { recursive: true, force: true });
+  });
+}
+
+const withRole = (role: string): string =>
+  `${TOPOLOGY}security: { authorization: { highest_binding_role: ${role} } }\n`;
+const destroy = (env: Record<string, string>, ...options: string[]) => run("destroy", { regions: {} }, env, options);
+
+test("destroy names each bound Worker before it asks and in a dry run, and prints each step once", async () => {
+  withBoundWorker("center", "small");
+  cloudflare.boundByPages = ["mpreg-center"];
+  for (const { told } of [await destroy({}, "--dry-run"), await destroy({})]) {
+    expect(told).toContain("the Worker storefront is bound to mpreg-small");
+    expect(told).toContain("a Pages project is bound to mpreg-center");
+  }
+  expect(cloudflare.scripts.size).toBe(3);
+  cloudflare.faults = [{ call: /mpreg-small\/references/, status: 500 }];
+  const env = { MPREG_URL: "http://127.0.0.1:1", CLOUDFLARE_ACCOUNT_ID: ACCOUNT.id };
+  const { code, told } = await destroy(env, "--yes");
+  expect([code, [...cloudflare.scripts.keys()]]).toEqual([0, ["storefront"]]);
+  expect(told.match(/delete the script mpreg-small/g)).toHaveLength(1);
+  for (const line of ["MPREG_URL is ignored", `account: ${ACCOUNT.name}`, "not all Workers"])
+    expect(told).toContain(line);
+});
+
+test("destroy fails if it leaves a region that was renamed, or deployed under the federation's former name", async () => {
+  withBoundWorker("center", "former");
+  const { code, told } = await destroy({}, "--yes");
+  expect([code, [...cloudflare.scripts.keys()]]).toEqual([1, ["mpreg-former", "storefront"]]);
+  expect(told).toContain("add the region former to");
+
+  withBoundWorker("center");
+  await recordDeployment(await readDeployable(pathOf("topology.yaml")), pathOf("state"));
+  await writeFile(pathOf("topology.yaml"), TOPOLOGY.replace("name: deployed", "name: renamed"));
+  const renamed = await destroy({}, "--yes");
+  expect([renamed.code, renamed.told]).toEqual([1, expect.stringContaining("deployed mpreg-center as deployed")]);
+});
+
+test("a deployment names the Worker whose binding loses its role or its region", async () => {
+  withBoundWorker("center", "large", "small");
+  const toldBy = async (text: string, ...options: string[]): Promise<string> => {
+    await writeFile(pathOf("topology.yaml"), text);
+    const { told, calls } = await deploy({ regions: ALL_OLD }, KEYS, ...options);
+    expect(did(calls)).toEqual([]);
+    return told;
+  };
+  await writeFile(pathOf("topology.yaml"), withRole("admin"));
+  await recordDeployment(await readDeployable(pathOf("topology.yaml")), pathOf("state"));
+  expect(await toldBy(withRole("operator"))).not.toContain("storefront");
+  expect(await toldBy(TOPOLOGY)).toMatch(/storefront is bound to mpreg-small, which would refuse all its calls/);
+  const withoutSmall = withRole("admin").replace(/.*small.*\n/g, "");
+  expect(await toldBy(withoutSmall, "--leave-behind")).toMatch(/storefront is bound to mpreg-small, whose region/);
+});
+
+test("a rolling update uses the folder's file, and guards the role of a bound Worker", async () => {
+  withBoundWorker("center", "large", "small");
+  await mkdir(pathOf("project"));
+  await writeFile(pathOf("project/mpreg-federation.yaml"), withRole("viewer"));
+  const env = { MPREG_TOKEN: "admin", MPREG_CONFIRM: "1" };
+  const updateOf = (region: string) =>
+    mpreg({ regions: ALL_OLD }, env, ["rolling-update", "--watch", "0", "--regions", region], pathOf("project"));
+  const refused = await updateOf("small");
+  expect([refused.code, did(refused.calls)]).toEqual([1, []]);
+  expect(refused.told).toContain("the Worker storefront is bound to mpreg-small");
+  const harmless = await updateOf("large");
+  expect([harmless.code, did(harmless.calls)]).toEqual([0, ["deploy large"]]);
 });

@@ -36,6 +36,12 @@ export interface PlatformState {
   readonly warning?: string;
   /** Regions whose hubs are unhealthy after a deployment. */
   readonly ill?: readonly string[];
+  /** wrangler cannot roll a region back. */
+  readonly refusesRollback?: boolean;
+  /** The command gets SIGINT while this region is uploaded, and again until it has ended. */
+  readonly interruptedAt?: string;
+  /** Regions are healthy only while all of them run the same build, as if a new build had another peer key. */
+  readonly needsSameBuild?: boolean;
   /** URLs that contain one of these strings get no response. */
   readonly silent?: readonly string[];
   /** The hubs that every edge lists. */

@@ -1,5 +1,6 @@
 /** A fake `wrangler` that records its arguments and updates the fake platform. */
 import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parse } from "smol-toml";
 import { readState, record, writeState } from "./fake-platform.ts";
 
@@ -21,7 +22,8 @@ else if (command === "secret" && part === "list") {
   else console.log(JSON.stringify(there.secrets.map((name) => ({ name, type: "secret_text" }))));
 } else if (given.includes("--dry-run")) {
   if (state.warning) console.error(state.warning);
-} else if (command === "deploy") {
+} else if (command === "deploy" && region === state.interruptedAt) await interrupt();
+else if (command === "deploy") {
   const secrets = new Set([...(there?.secrets ?? []), ...Object.keys(JSON.parse(input || "{}") as object)]);
   if (state.refuses?.includes(region)) fail("A request to the Cloudflare API failed.");
   else keep(/MPREG_BUILD = "(\w+)"/.exec(readFileSync(after("--config"), "utf8"))?.[1] ?? "", [...secrets]);
@@ -31,10 +33,19 @@ else if (command === "secret" && part === "list") {
   console.log(
     JSON.stringify({ resources: { bindings: [{ type: "plain_text", name: "MPREG_BUILD", text: there?.build }] } }),
   );
-} else if (command === "rollback") {
+} else if (command === "rollback" && state.refusesRollback) fail("A request to the Cloudflare API failed.");
+else if (command === "rollback") {
   // Without a version: the one before the newest deployment.
   keep(/^version-(\w+)$/.exec(part ?? "")?.[1] ?? "older", there?.secrets ?? []);
 } else fail(`unknown command: ${given.join(" ")}`);
+
+async function interrupt(): Promise<void> {
+  const command = process.ppid;
+  for (let sent = 0; process.ppid === command && sent < 20; sent++) {
+    process.kill(command, "SIGINT");
+    await sleep(500);
+  }
+}
 
 function siteScript(): void {
   const { sites } = state;

@@ -6,7 +6,7 @@ import { chooseAccount, hasPaidPlan, registerSubdomain, subdomainOf } from "../.
 import { botWarnings } from "../../infra/deploy/bot-fight-mode.ts";
 import { claimsOf } from "../../infra/deploy/claims.ts";
 import { CloudflareApi } from "../../infra/deploy/cloudflare-api.ts";
-import { removalOf } from "../../infra/deploy/removal.ts";
+import { removalOf, strayRegions } from "../../infra/deploy/removal.ts";
 import { moveVisitors, type Routing, routeOwnDomains } from "../../infra/deploy/routed-sites.ts";
 import { takeOverHosts } from "../../infra/deploy/take-over.ts";
 import { risksOfProxying } from "../../infra/deploy/zone-settings.ts";
@@ -16,6 +16,7 @@ import { Cloudflare, type Script, serveApi, TOKEN } from "./stand-in/api.ts";
 /** By the path below the account or the zone. */
 const METHODS = Object.entries({
   "GET /accounts": "accounts.list",
+  "GET ": "accounts.get",
   "GET /zones": "zones.list",
   "GET /subscriptions": "accounts.subscriptions.get",
   "GET /bot_management": "botManagement.get",
@@ -36,6 +37,7 @@ const METHODS = Object.entries({
   "GET /workers/routes": "workers.routes.list",
   "POST /workers/routes": "workers.routes.create",
   "DELETE /workers/routes/(.+)": "workers.routes.delete",
+  "GET /workers/scripts": "workers.scripts.list",
   "GET /workers/scripts/(.+)/settings": "workers.scripts.scriptAndVersionSettings.get",
   "DELETE /workers/scripts/(.+)": "workers.scripts.delete",
 });
@@ -79,6 +81,8 @@ async function recordedCalls(): Promise<Cloudflare["calls"]> {
   const api = new CloudflareApi(env.CLOUDFLARE_API_BASE_URL ?? "", { token: TOKEN }, () => undefined);
   const account = await chooseAccount(api, { id: undefined, subdomain: undefined, host: undefined });
   await Promise.all([subdomainOf(account), registerSubdomain(account, "shop"), hasPaidPlan(account)]);
+  await chooseAccount(api, { id: account.id, subdomain: undefined, host: undefined });
+  await strayRegions(account, { name: "shop", regions: [] });
   await botWarnings(account, { own: [www], sites: [], clusters: [] });
   const claims = await claimsOf(
     account,

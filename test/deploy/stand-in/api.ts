@@ -75,6 +75,8 @@ export class Cloudflare {
   routes: { id: string; pattern: string; script: string }[] = [];
   namespaces: { id: string; title: string }[] = [];
   readonly scripts = new Map<string, Script>();
+  /** The scripts to which a Pages project has a service binding. */
+  boundByPages: string[] = [];
   /** Permissions that the token lacks, or has only for reading. */
   limited: Partial<Record<Permission, "none" | "read">> = {};
   /** Each fails the next call that matches, as in `PUT /accounts/…`. */
@@ -157,6 +159,7 @@ export function apiOf(state: Cloudflare): Hono {
       state.accounts.map((account) => ({ ...account, type: "standard" })),
     ),
   );
+  api.get("/accounts/:account", () => ok({ ...ACCOUNT, type: "standard" }));
   api.get("/memberships", (c) =>
     paged(
       c,
@@ -373,8 +376,14 @@ function scriptApi(state: Cloudflare): Hono {
       state.scripts.delete(name);
       await state.onScript(name);
     });
-  // `wrangler delete` asks what depends on the script. The tests delete only scripts on which nothing does.
-  on("GET", "/scripts/:name/references", () => ({}));
+  on("GET", "/scripts/:name/references", (_script, _c, target) => {
+    const incoming = [...state.scripts].flatMap(([service, { bindings }]) =>
+      bindings
+        .filter((binding) => binding.type === "service" && binding.service === target)
+        .map(({ name }) => ({ name, service, environment: "production" })),
+    );
+    return { services: { incoming, pages_function: state.boundByPages.includes(target) } };
+  });
   on("GET", "/tails/by-consumer/:name", () => []);
   api.get("/durable_objects/namespaces", () => ok([]));
   on("GET", "/services/:name", (script, _c, name) => ({

@@ -2,18 +2,21 @@
 import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Command } from "commander";
-import { usageError } from "../../../base/errors.ts";
+import { scriptOf } from "../../../../hub-core/base/config/index.ts";
+import { CommandError, EXIT, messageOf, usageError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/runtime/files.ts";
 import { mayCreate, PERMISSIONS } from "../../../deploy/account.ts";
+import { boundText, boundWorkers } from "../../../deploy/bound-workers.ts";
 import { previousDeployment } from "../../../deploy/changed-deployment.ts";
 import { type Replaced, replacedFile } from "../../../deploy/claims.ts";
 import { AccountProblem } from "../../../deploy/cloudflare-api.ts";
-import { removalOf } from "../../../deploy/removal.ts";
+import { removalOf, strayRegions } from "../../../deploy/removal.ts";
 import { confirm } from "../../confirm.ts";
+import { guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { FEDERATION_FILE, projectFederation } from "../../project.ts";
 import { jsonOption, stateDirOption } from "../../target.ts";
-import { openAccount, platformSays } from "../run/deploy-account.ts";
+import { openAccount, platformSays, warnOfIgnoredUrl } from "../run/deploy-account.ts";
 import { topologyToDeploy } from "../run/plan.ts";
 
 interface DestroyOptions {
@@ -38,17 +41,56 @@ async function destroy(topology: string | undefined, { dryRun, yes, stateDir, js
   if (named === undefined) throw usageError("name the federation file that was deployed");
   const deployable = await topologyToDeploy(named);
   const { name, regions } = deployable.federation;
+  warnOfIgnoredUrl(`This command removes ${name}, the federation of ${named}, from Cloudflare`);
   const account = await openAccount(deployable);
   const file = replacedFile(stateDir, name);
   const replaced = (await readJson<Replaced>(file)) ?? {};
-  const earlier = (await previousDeployment(deployable.federation, stateDir))?.regions ?? [];
-  const { steps, foreign } = await removalOf(account, { name, regions: [...regions, ...earlier] }, replaced);
+  const previous = await previousDeployment(deployable.federation, stateDir);
+  const deployed = { name, regions: [...regions, ...(previous?.regions ?? [])] };
+  const { steps, foreign, scripts } = await removalOf(account, deployed, replaced);
+  const [bound, stray] = await Promise.all([
+    boundWorkers(account, deployed, scripts, progress),
+    strayRegions(account, deployed).catch((error: unknown) => {
+      progress(`note: regions of ${name} that ${named} lacks would go unnoticed. ${messageOf(error)}`);
+      return [];
+    }),
+  ]);
+  const renamed = foreign.filter(
+    (script) => previous?.name !== name && previous?.regions.some(({ id }) => scriptOf(id) === script),
+  );
   for (const script of foreign) progress(`warning: ${script} stays, because it was not deployed for ${name}`);
+  for (const script of stray) progress(`warning: ${script} stays, because ${named} does not have its region`);
   const titles = steps.map(({ title }) => title);
-  const body = { federation: name, dry_run: dryRun ?? false, steps: titles, left: foreign };
-  if (steps.length === 0) return print(json, body, () => `nothing of ${name} is in this account`);
-  if (dryRun) return print(json, body, () => titles.join("\n"));
-  progress(titles.map((title) => `  ${title}`).join("\n"));
+  const left = [...foreign, ...stray];
+  const body = { federation: name, dry_run: dryRun ?? false, steps: titles, left, bound_workers: bound };
+  const finish = (result: string): void => {
+    const stays = `${left.join(", ")} ${left.length === 1 ? "stays" : "stay"} in the account, and the bill goes on`;
+    const remedies = [
+      ...(renamed.length > 0
+        ? [
+            `This folder deployed ${renamed.join(", ")} as ${previous?.name}. Write that name into ${named}, and run this command again.`,
+          ]
+        : []),
+      ...stray.map(
+        (script) =>
+          `If ${script} is no longer needed, add the region ${script.slice(scriptOf("").length)} to ${named}, and run this command again.`,
+      ),
+    ];
+    if (remedies.length > 0 && !dryRun) {
+      const error = [`the removal of ${name} is incomplete: ${stays}`, ...remedies].join("\n");
+      throw new CommandError(error, EXIT.failed, { ...body, error });
+    }
+    if (left.length > 0) progress([`warning: ${stays}`, ...remedies].join("\n"));
+    print(json, body, () => result);
+  };
+  if (steps.length === 0) return finish(`nothing of ${name} is in this account`);
+  if (!dryRun) progress(titles.map((title) => `  ${title}`).join("\n"));
+  // The question below covers these losses too.
+  await guard(
+    bound.map((each) => `${boundText(each)}, and would fail without it`),
+    { yes: true },
+  );
+  if (dryRun) return finish(titles.join("\n"));
   for (const zone of new Set(Object.values(replaced).map((each) => each.zone)))
     if (!(await mayCreate(account, `/zones/${zone}/dns_records`)))
       throw new AccountProblem(
@@ -56,7 +98,8 @@ async function destroy(topology: string | undefined, { dryRun, yes, stateDir, js
       );
   if (!yes) await confirm(`Remove ${name} and all its data for good?`, "--yes", "nothing was removed");
   for (const { title, run } of steps) {
-    step(title);
+    // The steps are listed above, and only a terminal erases this line again.
+    if (process.stderr.isTTY) step(title);
     await run().catch((error: unknown) => {
       if (!(error instanceof AccountProblem)) throw error;
       throw new AccountProblem(`could not ${title}\n${error.message}\nTo continue, run the same command again.`);
@@ -64,5 +107,5 @@ async function destroy(topology: string | undefined, { dryRun, yes, stateDir, js
   }
   endSteps();
   await rm(dirname(file), { recursive: true, force: true });
-  print(json, body, () => `${name} is removed. The account keeps its workers.dev subdomain and its plan`);
+  finish(`${name} is removed. The account keeps its workers.dev subdomain and its plan`);
 }

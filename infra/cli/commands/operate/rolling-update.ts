@@ -2,24 +2,28 @@
 import type { Command } from "commander";
 import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
+import { quoted } from "../../../base/quoted.ts";
 import { buildsOf } from "../../../base/rollout/region-health.ts";
 import { type Outcome, rollingUpdate, type UpdatedRegion } from "../../../base/rollout/rolling-update.ts";
+import { readFederationState } from "../../../local/federation-state.ts";
 import { oneAtATime } from "../../../local/one-at-a-time.ts";
 import { deployedFleet, type Fleet, localFleet } from "../../fleets.ts";
+import type { Consent } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { regionNamed, separateNames } from "../../parse-name.ts";
+import { FEDERATION_FILE, projectFederation } from "../../project.ts";
+import { mpregLine } from "../../shell.ts";
 import { onStopSignal } from "../../stop-signals.ts";
 import { table } from "../../table.ts";
 import { jsonOption, stateDirOption, tokenOption } from "../../target.ts";
-import { platformSays } from "../run/deploy-account.ts";
+import { platformSays, warnOfIgnoredUrl } from "../run/deploy-account.ts";
 import { waitOf } from "./drain.ts";
 
-interface RollingUpdateOptions {
+interface RollingUpdateOptions extends Consent {
   readonly from?: string;
   readonly token?: string;
   readonly regions?: readonly string[];
   readonly dryRun?: boolean;
-  readonly force?: boolean;
   readonly timeout: string;
   readonly watch: string;
   readonly stateDir: string;
@@ -28,7 +32,10 @@ interface RollingUpdateOptions {
 
 export function rollingUpdateCommand(command: Command): Command {
   return command
-    .argument("[topology]", "file of a federation on Cloudflare (default: update the local planet)")
+    .argument(
+      "[topology]",
+      `file of a federation on Cloudflare (default: the local planet while one runs, or else ${FEDERATION_FILE})`,
+    )
     .addOption(tokenOption("an admin token, for a federation on Cloudflare"))
     .option("--from <file>", "entry file of the Worker to build (default: this installation's)")
     .option("--regions <region...>", "only these regions, in this order", separateNames)
@@ -41,40 +48,87 @@ export function rollingUpdateCommand(command: Command): Command {
     .action(update);
 }
 
-async function update(topology: string | undefined, typed: RollingUpdateOptions): Promise<void> {
+async function update(named: string | undefined, typed: RollingUpdateOptions): Promise<void> {
   const withinMs = waitOf(typed.timeout, "--timeout");
   const watchMs = waitOf(typed.watch, "--watch");
-  if (topology !== undefined && typed.from !== undefined)
+  if (named !== undefined && typed.from !== undefined)
     throw usageError("--from works only for the local planet: Cloudflare always gets this installation's build");
+  const topology = named ?? (await ownFederation(typed));
   const fleet =
     topology === undefined
       ? await localFleet(typed.stateDir, typed.from)
       : await deployedFleet(topology, typed.stateDir, typed.token);
   const { installer, token } = fleet;
+  warnOfIgnoredUrl(
+    `This command updates ${topology ? `the federation of ${topology}` : "the local planet"}`,
+    fleet.regions,
+  );
   const known = fleet.regions.map(({ id }) => id);
   const only = typed.regions?.map((name) => regionNamed(name, known));
   const options = { ...typed, ...(only && { regions: only }) };
   const regions = inOrder(fleet, only);
   if (options.dryRun) return plan(regions, installer.build, options);
-  if (fleet.prepare) await platformSays(fleet.prepare);
-  const stopping = stopBetweenRegions();
+  const chosen = regions.filter(({ id }) => only?.includes(id) ?? true);
+  const ids = chosen.map(({ id }) => id);
+  await platformSays(async () => fleet.prepare?.(ids, options));
+  const undrain = ({ id, url }: UpdatedRegion): string =>
+    mpregLine(`undrain ${quoted(id)}${topology === undefined ? "" : ` --url ${quoted(url)}`}`, options.stateDir);
+  const ended: Outcome[] = [];
+  const stopping = stopBetweenRegions(() => interruptionLines(chosen, ended, undrain));
   const run = (): Promise<Outcome[]> =>
     rollingUpdate({
       installer,
       regions,
-      only: new Set(options.regions ?? regions.map(({ id }) => id)),
+      only: new Set(ids),
       token,
       withinMs,
       watchMs,
       force: options.force ?? false,
       progress: (region, doing) => step(`${region}: ${doing}`),
-      done: ({ region, result }) => progress(`${region}: ${SAID[result]}`),
+      done: (outcome) => {
+        ended.push(outcome);
+        progress(`${outcome.region}: ${SAID[outcome.result]}`);
+      },
       isToStop: () => stopping.aborted,
     });
   const outcomes = await oneAtATime(options.stateDir, "rolling-update", run);
   endSteps();
-  printOutcomes(outcomes, installer.build, options);
+  const { build } = installer;
+  const body = { build, regions: outcomes };
+  const left = outcomes.filter(({ result }) => result !== "updated" && result !== "current");
+  if (left.length === 0)
+    return print(options.json, body, () => `${counted(outcomes.length, "region runs", "regions run")} build ${build}`);
+  const states = await Promise.all(regions.map(stateOf));
+  const lines = [
+    `the update stopped early: ${left.map(({ region }) => region).join(", ")} not updated`,
+    ...outcomes.flatMap(({ region, reason }) => (reason === null ? [] : [`${region}: ${reason}`])),
+    "The regions now report this, and builds of two versions work side by side:",
+    ...states.map((state) => `  ${stateText(state)}`),
+    CONTINUE,
+    ...regions.flatMap((region, i) =>
+      states[i]?.draining.length || states[i]?.silent.length
+        ? `To put ${region.id} back into service without that, run ${undrain(region)}`
+        : [],
+    ),
+  ];
+  throw new CommandError(lines.join("\n"), EXIT.failed, { ...body, states });
 }
+
+/** A running planet comes first, as it does for other commands. Undefined stands for the planet. */
+async function ownFederation({ stateDir, from }: RollingUpdateOptions): Promise<string | undefined> {
+  const file = projectFederation();
+  if (file === undefined || from !== undefined) return undefined;
+  if (await readFederationState(stateDir)) {
+    progress(
+      `using the local planet. For the regions on Cloudflare, run ${mpregLine(`rolling-update ${quoted(file)}`, stateDir)}`,
+    );
+    return undefined;
+  }
+  progress(`using the deployment of ${file}`);
+  return file;
+}
+
+const CONTINUE = "To continue, run the same command again. It skips regions that already run this build";
 
 const SAID: Readonly<Record<Outcome["result"], string>> = {
   updated: "updated",
@@ -97,7 +151,7 @@ function inOrder({ regions, center }: Fleet, wanted: readonly string[] = []): Up
 }
 
 /** The first Ctrl-C stops after the current region. The second stops immediately. */
-function stopBetweenRegions(): AbortSignal {
+function stopBetweenRegions(states: () => readonly string[]): AbortSignal {
   const stopping = new AbortController();
   onStopSignal(
     () => {
@@ -105,7 +159,7 @@ function stopBetweenRegions(): AbortSignal {
       stopping.abort();
     },
     () => {
-      progress("stopped at once: a region may still be drained. Run the same command again to continue");
+      progress(["stopped at once", ...states()].join("\n"));
       process.exit(EXIT.failed);
     },
   );
@@ -133,24 +187,45 @@ async function plan(regions: readonly UpdatedRegion[], build: string, options: R
   );
 }
 
-function printOutcomes(outcomes: readonly Outcome[], build: string, options: RollingUpdateOptions): void {
-  const body = { build, regions: outcomes };
-  const left = outcomes.filter(({ result }) => result !== "updated" && result !== "current");
-  if (left.length === 0) {
-    print(options.json, body, () => `${counted(outcomes.length, "region runs", "regions run")} build ${build}`);
-    return;
-  }
-  const reasons = outcomes.flatMap(({ region, reason }) => (reason === null ? [] : [`${region}: ${reason}`]));
-  const done = outcomes.filter((outcome) => !left.includes(outcome)).map(({ region }) => region);
-  const lines = [
-    `the update stopped early: ${left.map(({ region }) => region).join(", ")} not updated`,
-    ...reasons,
-    ...(done.length === 0
-      ? []
-      : [
-          `${done.join(", ")} ${done.length === 1 ? "runs" : "run"} build ${build}: builds of two versions work side by side`,
-        ]),
-    "To continue, run the same command again. It skips regions that already run this build",
+/** Regions are updated in order, so the first one without an outcome is under way. */
+function interruptionLines(
+  regions: readonly UpdatedRegion[],
+  ended: readonly Outcome[],
+  undrain: (region: UpdatedRegion) => string,
+): string[] {
+  const [current, ...waiting] = regions.slice(ended.length);
+  return [
+    ...ended.map(({ region, result }) => `  ${region}: ${SAID[result]}`),
+    ...(current ? [`  ${current.id}: may run either build, and may still be drained`] : []),
+    ...waiting.map(({ id }) => `  ${id}: ${SAID.untouched}`),
+    CONTINUE,
+    ...(current ? [`To put ${current.id} back into service without that, run ${undrain(current)}`] : []),
   ];
-  throw new CommandError(lines.join("\n"), EXIT.failed, body);
+}
+
+interface RegionState {
+  readonly region: string;
+  readonly builds: readonly string[];
+  /** The ids of hubs. */
+  readonly draining: readonly string[];
+  readonly silent: readonly string[];
+}
+
+async function stateOf(region: UpdatedRegion): Promise<RegionState> {
+  const hubs = await buildsOf(region);
+  return {
+    region: region.id,
+    builds: [...new Set([...hubs.values()].flatMap((hub) => (hub ? (hub.build ?? "unknown") : [])))],
+    draining: region.hubs.filter((id) => hubs.get(id)?.draining),
+    silent: region.hubs.filter((id) => !hubs.get(id)),
+  };
+}
+
+function stateText({ region, builds, draining, silent }: RegionState): string {
+  if (builds.length === 0) return `${region} does not answer, and may still be drained`;
+  const faults = [
+    ...(draining.length > 0 ? [`still drained: ${draining.join(", ")}`] : []),
+    ...(silent.length > 0 ? [`no answer from ${silent.join(", ")}`] : []),
+  ];
+  return `${region} runs build ${builds.join(" and ")}, ${faults.join("; ") || "not drained"}`;
 }

@@ -41,6 +41,13 @@ export async function platformSays<T>(ask: () => Promise<T>): Promise<T> {
   }
 }
 
+/** Other commands follow `MPREG_URL`, so a user may expect it to select the federation here too. */
+export function warnOfIgnoredUrl(instead: string, regions: readonly { readonly url: string | null }[] = []): void {
+  const typed = process.env.MPREG_URL?.trim();
+  if (typed && !regions.some(({ url }) => url === URL.parse(typed)?.origin))
+    progress(`warning: MPREG_URL is ignored. ${instead}`);
+}
+
 /** The zone of `siteHost` shows which of several accounts is meant. */
 export async function openAccount(deployable: Deployable, siteHost?: string): Promise<Account> {
   const account = await findAccount(deployable, progress, siteHost);

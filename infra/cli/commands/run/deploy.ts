@@ -11,16 +11,17 @@ import {
   scriptOf,
   sharedScriptOf,
 } from "../../../../hub-core/base/config/index.ts";
+import { bareKey } from "../../../../hub-core/base/input/shared-key.ts";
 import type { DnsHost } from "../../../../hub-core/sites/dns/answers.ts";
 import { callOk, type Target } from "../../../base/api.ts";
-import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
+import { EXIT, usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
-import { quoted } from "../../../base/quoted.ts";
-import { type RegionAddress, RegionUnhealthy } from "../../../base/rollout/region-health.ts";
+import type { RegionAddress } from "../../../base/rollout/region-health.ts";
 import { useStateDirectory } from "../../../base/runtime/files.ts";
 import { exposureWarnings } from "../../../base/wrangler/published-secrets.ts";
 import { type Account, registerSubdomain } from "../../../deploy/account.ts";
 import { expectedBill } from "../../../deploy/bill/expected-bill.ts";
+import { bindingLosses, loweredRole } from "../../../deploy/bound-workers.ts";
 import {
   type Deployed,
   deployedNow,
@@ -28,12 +29,12 @@ import {
   lossRefusal,
   previousDeployment,
   recordDeployment,
+  rejects,
   TO_ASK,
   UNNOTICED,
 } from "../../../deploy/changed-deployment.ts";
 import { type Attachment, mayBeInUse, replacedFile, saveReplaced } from "../../../deploy/claims.ts";
-import { AccountProblem } from "../../../deploy/cloudflare-api.ts";
-import type { Deployable } from "../../../deploy/deployable.ts";
+import { type Deployable, PEER_KEY } from "../../../deploy/deployable.ts";
 import { addressesOf, type DeployableSites, isRouted, isWildcardHost } from "../../../deploy/deployable-sites.ts";
 import { prepareEdgeCopies } from "../../../deploy/edge-copies.ts";
 import { healthToken } from "../../../deploy/health-token.ts";
@@ -41,16 +42,17 @@ import { hiddenOf } from "../../../deploy/login.ts";
 import { awaitName } from "../../../deploy/new-names.ts";
 import { openPathWarnings } from "../../../deploy/open-paths.ts";
 import { hubsOf, trafficWith } from "../../../deploy/plan.ts";
-import { type RollOut, rollOut } from "../../../deploy/roll-out.ts";
-import { secretStates } from "../../../deploy/secrets.ts";
+import { rollOut } from "../../../deploy/roll-out.ts";
+import { previousOf, secretStates, secretValues } from "../../../deploy/secrets.ts";
 import { type SiteStep, SitesNotReady, servesUnrouted } from "../../../deploy/site-step.ts";
-import { isFounded, type RegionStep, type SurveyOptions, survey } from "../../../deploy/survey.ts";
+import { isFounded, type RegionStep, regionsWithOtherKey, type SurveyOptions, survey } from "../../../deploy/survey.ts";
 import { takeOverHosts } from "../../../deploy/take-over.ts";
 import { uploadSize } from "../../../deploy/upload-size.ts";
 import { recordKeys } from "../../../deploy/uploaded-secrets.ts";
 import { type Workspace, writeWorkspace } from "../../../deploy/workspace.ts";
-import { AT_ONCE, nodeObstacle, type Wrangler, WranglerFailed } from "../../../deploy/wrangler.ts";
+import { nodeObstacle, type Wrangler } from "../../../deploy/wrangler.ts";
 import { confirm } from "../../confirm.ts";
+import { guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { regionNamed, separateNames } from "../../parse-name.ts";
 import { durationMs } from "../../parse-time.ts";
@@ -63,6 +65,7 @@ import {
   SITES_FILE,
 } from "../../project.ts";
 import { deploymentToken } from "../../project-deployment.ts";
+import { reportingInterruption } from "../../stop-signals.ts";
 import { type Column, table, wrapped } from "../../table.ts";
 import { jsonOption, stateDirOption, tokenOption } from "../../target.ts";
 import { homePageFaults } from "../../verify/sites.ts";
@@ -78,8 +81,10 @@ import {
   refuseForeignRegions,
   refuseRisks,
   warnOfBots,
+  warnOfIgnoredUrl,
 } from "./deploy-account.ts";
 import { deployGateway, type GatewayStep, gatewayChange, gatewayDryRun, surveyGateway } from "./deploy-gateway.ts";
+import { reportOf, type Stage, stateLines } from "./deploy-outcome.ts";
 import {
   confirmHosts,
   deploySites,
@@ -168,6 +173,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
     refuseObstacles(deployable.obstacles);
   }
   const { federation } = deployable;
+  warnOfIgnoredUrl(`This command deploys ${federation.name}, the federation of ${deployable.file}`, federation.regions);
   const workspace = await writeWorkspace(deployable, stateDir, progress);
   const plain: Wrangler = { config: workspace.config, hidden: hiddenOf(deployable) };
   const { claims: found, newSubdomain } = await clearance(account, { federation, sites, tool: plain }, options);
@@ -184,7 +190,11 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   const tool: Wrangler = { ...plain, takeOver: (script) => takeOverHosts(account, claims, script) };
   const deployment = { federation, sites, tool };
 
-  const { all, wanted, founding } = await surveyRegions(deployable, { account, tool, workspace, unattached }, options);
+  const { all, wanted, founding, isCutApart, losses } = await surveyRegions(
+    deployable,
+    { account, tool, workspace, unattached },
+    options,
+  );
   const steps = all.filter(({ change }) => change !== "current" || options.renewSecrets);
   const site = await surveySites(deployment, options, { account, postponed });
   const gateway = await surveyGateway(deployment, options, unattached);
@@ -198,6 +208,8 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   await prepareEdgeCopies(account, workspace.config, uploaded, progress);
   if (!options.json && all.length > 0) progress(stepTable(all));
   if (steps.length > 0) progress(priceLine(federation, sites));
+  // The question of `confirmSteps` covers these losses too.
+  if (steps.length > 0) await guard(losses, { yes: true });
   await confirmSteps({ newSubdomain, gateway, steps, declaration, site, claims }, workspace.build, options);
 
   if (!options.sitesOnly) await refreshWranglerFiles(deployable, account.id);
@@ -205,20 +217,35 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   if (newSubdomain) await registerSubdomain(account, newSubdomain);
   const tunnels = gateway && (await deployGateway(gateway));
   if (!options.sitesOnly) await recordDeployment(deployable, stateDir);
-  const result = await rollOut(steps, {
-    wrangler: tool,
-    wanted,
-    founding,
-    awaitHost,
-    env: process.env,
-    renewSecrets: options.renewSecrets ? deployable.secrets : [],
-    uploaded: (region, secrets) => recordKeys(deployable, region, secrets, stateDir),
-    withinMs,
-    progress: (region, doing) => step(`${region}: ${doing}`),
-    done: (region) => progress(`${region}: runs build ${workspace.build}`),
-  });
+  const stages = new Map<string, Stage>();
+  const state = { ...workspace, steps, stages, renewsSecrets: options.renewSecrets === true, isCutApart };
+  const result = await reportingInterruption(
+    () => progress(["the deployment was interrupted", ...stateLines(state)].join("\n")),
+    () =>
+      rollOut(steps, {
+        wrangler: tool,
+        wanted,
+        founding,
+        awaitHost,
+        env: process.env,
+        renewSecrets: options.renewSecrets ? deployable.secrets : [],
+        uploaded: (region, secrets) => {
+          stages.set(region, "uploaded");
+          return recordKeys(deployable, region, secrets, stateDir);
+        },
+        withinMs,
+        progress: (region, doing) => {
+          if (!stages.has(region)) stages.set(region, "uploading");
+          step(`${region}: ${doing}`);
+        },
+        done: (region) => {
+          stages.set(region, "done");
+          progress(`${region}: runs build ${workspace.build}`);
+        },
+      }),
+  );
   endSteps();
-  const report = options.sitesOnly ? {} : reportOf(result, steps, workspace);
+  const report = options.sitesOnly ? {} : reportOf(result, state);
   const beforeMove = async (): Promise<void> => {
     const mayStop =
       options.verify === true &&
@@ -311,6 +338,14 @@ async function clearance(
   return cleared;
 }
 
+interface Survey {
+  readonly all: readonly RegionStep[];
+  readonly wanted: SurveyOptions["wanted"];
+  readonly founding: readonly RegionStep[];
+  readonly isCutApart: boolean;
+  readonly losses: readonly string[];
+}
+
 async function surveyRegions(
   deployable: Deployable,
   {
@@ -320,14 +355,16 @@ async function surveyRegions(
     unattached,
   }: { account: Account; tool: Wrangler; workspace: Workspace; unattached: readonly string[] },
   options: DeployOptions,
-): Promise<{ all: RegionStep[]; wanted: SurveyOptions["wanted"]; founding: RegionStep[] }> {
-  if (options.sitesOnly) return { all: [], wanted: { build: null, least: "up" }, founding: [] };
+): Promise<Survey> {
+  if (options.sitesOnly)
+    return { all: [], wanted: { build: null, least: "up" }, founding: [], isCutApart: false, losses: [] };
   const { federation } = deployable;
   const token = tokenFor(deployable, options);
   const previous = await previousDeployment(federation, options.stateDir);
   // The regions of a renamed federation find each other only when all of them have the new name.
   const isRenamed = previous !== null && previous.name !== federation.name;
-  const founded = !isRenamed && (await isFounded(federation, { token, unattached }));
+  const renewal = options.renewSecrets ? await keyLosses(deployable, unattached) : { isCutApart: false, losses: [] };
+  const founded = !isRenamed && !renewal.isCutApart && (await isFounded(federation, { token, unattached }));
   const wanted = { build: workspace.build, least: founded ? "healthy" : "up" } as const;
   const all = await lookAround(deployable, { wrangler: tool, wanted, token, unattached }, options);
   const running = all.filter(({ change }) => change !== "new");
@@ -339,7 +376,44 @@ async function surveyRegions(
       options.renewSecrets || options.token ? undefined : token,
     );
   await refuseLosses(federation, all, { previous, token }, options);
-  return { all, wanted, founding: !founded && all.length === federation.regions.length ? all : [] };
+  const change = { previous, next: federation, regions: running.map(({ id }) => id) };
+  const losses = [...renewal.losses, ...(await bindingLosses(account, change, progress))];
+  const founding = !founded && all.length === federation.regions.length ? all : [];
+  return { all, wanted, founding, isCutApart: renewal.isCutApart, losses };
+}
+
+/** Finds out whether `--renew-secrets` drops a key that the regions use, as it must after the keys were lost. */
+async function keyLosses(
+  deployable: Deployable,
+  unattached: readonly string[],
+): Promise<Pick<Survey, "isCutApart" | "losses">> {
+  const { federation, userKey } = deployable;
+  const { env } = process;
+  const regions = federation.regions.flatMap(({ id, url }) =>
+    url && !unattached.includes(new URL(url).hostname) ? { id, url } : [],
+  );
+  const peerKeys = env[PEER_KEY] ? Object.values(secretValues([PEER_KEY], env)).map(bareKey) : [];
+  const token = userKey && !env[previousOf(userKey)] ? healthToken(deployable, env) : undefined;
+  const [apart, rejections] = await Promise.all([
+    regionsWithOtherKey(regions, peerKeys),
+    Promise.all(regions.map(({ url }) => rejects(url, token))),
+  ]);
+  const keep = (name: string): string => `If you still have the old key, set it as ${previousOf(name)}`;
+  return {
+    isCutApart: apart.length > 0,
+    losses: [
+      ...(apart.length > 0
+        ? [
+            `${PEER_KEY} differs from that of ${apart.join(", ")}, so writes may fail until every region has the new one. ${keep(PEER_KEY)}`,
+          ]
+        : []),
+      ...(userKey && rejections.includes(true)
+        ? [
+            `${userKey} differs from the deployed one, so the tokens of all agents and programs would be refused. ${keep(userKey)}`,
+          ]
+        : []),
+    ],
+  };
 }
 
 /** The regions' edges, with a token that may apply and verify. */
@@ -365,6 +439,8 @@ async function dryRun(deployable: Deployable, sites: DeployableSites | null, opt
   const tool: Wrangler = { config, hidden: hiddenOf(deployable) };
   const previous = await previousDeployment(federation, options.stateDir);
   for (const loss of lossesOf(federation, { previous, listed: null })) progress(`warning: ${loss}`);
+  const lowered = previous && loweredRole(previous, federation);
+  if (lowered) progress(`warning: a Worker whose binding has the role ${lowered} would be refused`);
   const isChosen = (id: string): boolean => !options.sitesOnly && (options.region?.includes(id) ?? true);
   const regions = federation.regions.map(({ id }) => id).filter(isChosen);
   const checked: { region: string; hubs: number; upload: string }[] = [];
@@ -488,31 +564,4 @@ async function confirmSteps(changes: Changes, build: string, options: DeployOpti
     ...(site ? ["the site script"] : []),
   ];
   if (parts.length > 0 && !options.yes) await confirm(`Deploy ${parts.join(", and then ")}?`, "--yes");
-}
-
-/** Throws if a region failed. */
-function reportOf(
-  { deployed, failed, untouched }: RollOut,
-  steps: readonly RegionStep[],
-  { build, config }: Workspace,
-): object {
-  const body = { build, deployed, failed: failed?.region ?? null, untouched };
-  if (failed === null) return body;
-  const { error, region } = failed;
-  if (!(error instanceof WranglerFailed || error instanceof AccountProblem || error instanceof RegionUnhealthy))
-    throw error;
-  // Suggest a rollback only for existing regions that received an upload.
-  const changed = error instanceof RegionUnhealthy ? [...deployed, region] : deployed;
-  const before = steps.filter(({ id, change }) => change === "update" && changed.includes(id));
-  const lines = [
-    `${region} failed, so the deployment was stopped`,
-    error.message,
-    `deployed: ${deployed.join(", ") || "none"}; not touched: ${untouched.join(", ") || "none"}`,
-    "To continue, run the same command again. It skips regions that already run this build.",
-    ...(before.length === 0 ? [] : ["Back:"]),
-    ...before.map(
-      ({ id }) => `  npx wrangler rollback --name ${scriptOf(id)} ${AT_ONCE.join(" ")} -c ${quoted(config)}`,
-    ),
-  ];
-  throw new CommandError(lines.join("\n"), EXIT.failed, { ...body, error: error.message });
 }
