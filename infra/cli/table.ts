@@ -127,6 +127,12 @@ export function firstOf(items: readonly string[], most: number, hint?: string): 
   return [...items.slice(0, most), ...andMore(items.length - most, hint)];
 }
 
+/** A few of `count` names, for a sentence. */
+export function someOf(names: readonly string[], count = names.length): string {
+  const shown = names.slice(0, 5);
+  return [shown.join(", "), ...andMore(count - shown.length, "")].join(" ");
+}
+
 export function andMore(count: number, hint = ", which --json lists"): string[] {
   return count > 0 ? [`and ${count} more${hint}`] : [];
 }

@@ -181,6 +181,20 @@ export function lastWritten({ federation }: WranglerFolder): Promise<Deployable 
   });
 }
 
+/** Describes the files of something else that `writeRepositoryFiles` would overwrite. */
+export async function replacedFiles(next: Deployable, folder: WranglerFolder): Promise<string[]> {
+  const [config, copy] = [folder.config, folder.federation].map((file) => relative(folder.directory, file));
+  if (!existsSync(folder.federation) || isWrittenFrom(next, folder)) return [];
+  const previous = await lastWritten(folder);
+  if (previous === null)
+    return isGenerated(folder.config) ? [] : [`${copy} is not a copy of a federation file, and would be overwritten`];
+  const { name } = previous.federation;
+  // Files without addresses, such as those of a fresh clone, cannot have been uploaded.
+  return name === next.federation.name || previous.obstacles.length > 0
+    ? []
+    : [`${config} and ${copy} belong to the federation ${name}, and would be overwritten for ${next.federation.name}`];
+}
+
 /** Null if there is no generated wrangler file. `federation` names the federation for which it was written. */
 export async function readEditedConfig(
   current: Deployable,

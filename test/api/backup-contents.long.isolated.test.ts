@@ -240,6 +240,10 @@ test("only replace=everything removes what came after the backup, and an older b
   await write(edge, "POST", `/admin/restore${REPLACE}`, OLDER);
   expect(await state()).toEqual(untouched);
   await count(edge, "hits", 100);
+  expect(await write(edge, "POST", `/admin/restore${REPLACE}&check=only`, taken)).toMatchObject({
+    clusters: { lost: { count: 1, names: ["static"] } },
+    eventual_keys: { lost: { count: 2, names: ["later", "hits"] } },
+  });
   await write(edge, "POST", `/admin/restore${REPLACE}`, taken);
   expect(await state()).toEqual({ keys: [7], clusters: ["beating"], beating: "draining", ballot: "rejected" });
 });

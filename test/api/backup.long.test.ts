@@ -116,6 +116,9 @@ test("a restore into a non-empty federation requires replace=everything", async 
   const before = await backup();
   expect(await restore(taken)).toMatchObject({ status: 409, body: { code: "not_empty", group: "global", keys: 2 } });
   expect((await backup()).groups[0]?.revision).toBe(before.groups[0]?.revision);
+  expect(await restore(taken, "?replace=everything&check=only")).toMatchObject({
+    body: { groups: [{ lost: { count: 2, names: ["other", "a"] } }] },
+  });
   expect((await restore(taken, "?replace=yes")).status).toBe(400);
   expect(await restore(taken, "?replace=everything")).toMatchObject({
     status: 200,

@@ -4,19 +4,22 @@
  */
 import { resolve } from "node:path";
 import type { Command } from "commander";
+import { callOk } from "../../../infra/base/api.ts";
 import { CommandError, usageError } from "../../../infra/base/errors.ts";
 import { changePeerKey, fingerprintOf, loadSecrets } from "../../../infra/base/runtime/secrets.ts";
+import { type Consent, guard } from "../../../infra/cli/guard.ts";
 import { hideServerSecrets } from "../../../infra/cli/hide-secrets.ts";
 import { print, progress } from "../../../infra/cli/output.ts";
 import { mpregLine } from "../../../infra/cli/shell.ts";
+import { someOf } from "../../../infra/cli/table.ts";
 import { addressesServers, jsonOption, localPlanet, stateDirOption } from "../../../infra/cli/target.ts";
 import type { FederationState } from "../../../infra/local/federation-state.ts";
 import { PORTS, type Roster } from "../deploy/join-file.ts";
 import { readRoster, writeRoster } from "../deploy/roster.ts";
 import { type Keyring, rotateSecret } from "../mesh/rotation.ts";
-import { refuseOutdated } from "./roster-copies.ts";
+import { refuseOutdated, viewerTarget } from "./roster-copies.ts";
 
-interface RotateKeyOptions {
+interface RotateKeyOptions extends Consent {
   readonly stateDir: string;
   readonly finish?: boolean;
   readonly json?: boolean;
@@ -32,13 +35,16 @@ export function rotateKeyCommand(command: Command): Command {
     );
 }
 
-async function rotateServers({ finish, json }: RotateKeyOptions): Promise<void> {
+async function rotateServers({ finish, json, yes }: RotateKeyOptions): Promise<void> {
   const roster = await readRoster();
   const isResumed = roster.rotation !== undefined;
   if (finish && !isResumed)
     throw usageError("there is nothing to finish. For servers, mpreg rotate-key does all steps");
   await hideServerSecrets();
-  if (!isResumed) await refuseOutdated(roster);
+  if (!isResumed) {
+    await refuseOutdated(roster);
+    await guard(await lockedOut(roster), { yes });
+  }
   const servers = roster.servers.map((server) => ({ ...server, port: PORTS.mesh }));
   const save = async (keyring: Keyring): Promise<void> =>
     writeRoster({ ...(await readRoster()), ...keyring } as Roster);
@@ -55,6 +61,20 @@ async function rotateServers({ finish, json }: RotateKeyOptions): Promise<void> 
       : []),
   ];
   print(json, { servers_missed: missed, resumed: isResumed }, () => lines.join("\n"));
+}
+
+/** Heartbeats need a token, and the old secret has signed it. */
+async function lockedOut(roster: Roster): Promise<string[]> {
+  const target = await viewerTarget(roster);
+  const query = { limit: "1000" };
+  const page =
+    target && (await callOk(target, ({ api }) => api.clusters.$get({ query }), { timeoutMs: 3_000 }).catch(() => null));
+  const ids = (page?.clusters ?? []).flatMap(({ cluster_id, ttl_ms, declared }) =>
+    ttl_ms && !declared ? cluster_id : [],
+  );
+  return ids.length > 0
+    ? [`the heartbeats of ${someOf(ids)} would be refused until their senders have new tokens`]
+    : [];
 }
 
 async function rotatePlanet({ stateDir, finish = false, json }: RotateKeyOptions): Promise<void> {

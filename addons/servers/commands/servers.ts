@@ -7,7 +7,9 @@ import { callOk, isTransient, type Target } from "../../../infra/base/api.ts";
 import { CommandError, EXIT, usageError } from "../../../infra/base/errors.ts";
 import { readText } from "../../../infra/base/runtime/files.ts";
 import { freshKey } from "../../../infra/base/runtime/secrets.ts";
+import { guardChange } from "../../../infra/cli/commands/preview.ts";
 import { applyDeclaration, declarationIn } from "../../../infra/cli/commands/sites/apply.ts";
+import { type Consent, guard } from "../../../infra/cli/guard.ts";
 import { hideServerSecrets } from "../../../infra/cli/hide-secrets.ts";
 import { print, progress } from "../../../infra/cli/output.ts";
 import { separateNames } from "../../../infra/cli/parse-name.ts";
@@ -41,7 +43,7 @@ import {
   retire,
 } from "./server-steps.ts";
 
-interface Options {
+interface Options extends Consent {
   readonly json?: boolean;
   readonly filesOnly?: boolean;
 }
@@ -175,7 +177,7 @@ async function add(typed: readonly string[], { json }: Options): Promise<void> {
   print(json, { files: added.map(joinFileOf), applied: rest.length === 0 }, () => lines.join("\n"));
 }
 
-async function replace(typed: string, separate: string | undefined, { json }: Options): Promise<void> {
+async function replace(typed: string, separate: string | undefined, { json, yes }: Options): Promise<void> {
   const { roster, sites } = await readFolder();
   const [name = "", address, ...more] = [...typed.split("="), ...(separate === undefined ? [] : [separate])];
   if (more.length > 0)
@@ -193,7 +195,9 @@ async function replace(typed: string, separate: string | undefined, { json }: Op
     if (others.length === 0)
       throw new CommandError(`only ${former.name} has the data. Add the new server first, and then remove this one`);
     await refuseWithoutQuorum(former, others);
-    await retire(await targetAmong(roster, others, "admin"), former);
+    const target = await targetAmong(roster, others, "admin");
+    await guardClusters(target, sites, former, { yes });
+    await retire(target, former);
   }
   await announceReplacement(former, others);
   await writeFile(SITES_FILE, text);
@@ -207,7 +211,7 @@ async function replace(typed: string, separate: string | undefined, { json }: Op
   print(json, { files: [joinFileOf(server)], applied: rest.length === 0 }, () => lines.join("\n"));
 }
 
-async function remove(typed: string, { json, filesOnly }: Options): Promise<void> {
+async function remove(typed: string, { json, filesOnly, yes }: Options): Promise<void> {
   const { roster, sites } = await readFolder();
   const server = serverNamed(typed, roster);
   const servers = roster.servers.filter((other) => other !== server);
@@ -223,6 +227,7 @@ async function remove(typed: string, { json, filesOnly }: Options): Promise<void
   } else {
     const target = await targetAmong(roster, servers, "admin");
     await refuseWithoutQuorum(server, servers);
+    await guardClusters(target, sites, server, { yes });
     await applyEdit(target, sites, text);
     await writeFile(SITES_FILE, text);
     await retire(target, server);
@@ -239,7 +244,13 @@ async function remove(typed: string, { json, filesOnly }: Options): Promise<void
   print(json, { removed: server.name }, () => lines.join("\n"));
 }
 
-async function setPorts(typed: readonly string[], { json }: Options): Promise<void> {
+/** The clusters on a server stop serving when it leaves. */
+async function guardClusters(target: Target, sites: string, server: Server, consent: Consent): Promise<void> {
+  const drain = clustersOn(await declarationIn(SITES_FILE, sites), server);
+  if (drain.length > 0) await guardChange(target, { drain }, consent, [], "First add a server that runs a copy");
+}
+
+async function setPorts(typed: readonly string[], { json, yes }: Options): Promise<void> {
   const { roster, sites } = await readFolder();
   const ports = [...new Set(separateNames(typed.join()).map((port) => applicationPort(port, "port")))];
   const dropped = roster.ports.filter((port) => !ports.includes(port));
@@ -251,8 +262,9 @@ async function setPorts(typed: readonly string[], { json }: Options): Promise<vo
     throw usageError(
       `${SITES_FILE} still uses port ${used.join(", ")}. Run mpreg servers ports ${[...used, ...ports].join(" ")}`,
     );
+  const losses = dropped.length > 0 ? [`the sites will no longer reach port ${dropped.join(", ")}`] : [];
+  await guard(losses, { yes }, `To keep all, run mpreg servers ports ${[...dropped, ...ports].join(" ")}`);
   await writeRoster({ ...roster, ports });
-  if (dropped.length > 0) progress(`warning: the sites will no longer reach port ${dropped.join(", ")}`);
   const advice = "Copy the join files again, and run mpreg join on one server after the other.";
   print(json, { ports }, () => `the join files now allow ${ports.join(", ")}\n${advice}`);
 }

@@ -29,9 +29,14 @@ export function paidPlanReasons(federation: Federation, traffic: Traffic = { rps
   return reasons;
 }
 
+/** Edges use KV too, so the text omits "for sites". The items of `--json` keep their released names. */
+export function itemText(item: string): string {
+  return item.replace(/^(KV \w+) for sites/, "$1");
+}
+
 export function paidPlanLines(reasons: readonly string[]): string[] {
   if (reasons.length > 0)
-    return ["On Cloudflare this needs the Workers Paid plan:", ...reasons.map((each) => `  ${each}`)];
+    return ["On Cloudflare this needs the Workers Paid plan:", ...reasons.map((each) => `  ${itemText(each)}`)];
   return [
     "This fits the daily quotas of Cloudflare's free plan. Use the paid plan in",
     "production, because the free one ends a request after 10 ms of CPU time.",

@@ -11,7 +11,7 @@ import { type Declaration, emptyDeclaration } from "../../../hub-core/services/d
 import { storedDeclarationSchema } from "../../../hub-core/services/declaration/declaration-schema.ts";
 import { needsConfirmation, type TakenOver } from "../../../hub-core/sites/dns/answers.ts";
 import { clusters } from "../handlers/admin/backup/clusters.ts";
-import { notEmpty } from "../handlers/admin/backup/not-empty.ts";
+import { lostPart, notEmpty } from "../handlers/admin/backup/not-empty.ts";
 import { writeHere } from "../handlers/admin/backup/reach.ts";
 import { type Write, withRetries, writeAll } from "../handlers/admin/backup/retries.ts";
 import type {
@@ -124,7 +124,13 @@ async function restoreDeclarations(
   const held = saved.value.filter((each) => (each.closures || each.pauses) && !wanted.includes(each));
   const done = await applyAll(c, [...surplus.map(emptied), ...wanted, ...held], options);
   return done.ok
-    ? answered({ entries: entries.length, written: wanted.length, deleted: surplus.length, ended: 0 })
+    ? answered({
+        entries: entries.length,
+        written: wanted.length,
+        deleted: surplus.length,
+        ended: 0,
+        ...lostPart([...surplus, ...differing], options),
+      })
     : done;
 }
 

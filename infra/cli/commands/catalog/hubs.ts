@@ -4,9 +4,11 @@ import type { HubStatus, ListedHub } from "../../../../client/answers.ts";
 import { callOk, isTransient, type Target } from "../../../base/api.ts";
 import { EXIT } from "../../../base/errors.ts";
 import { nameOf } from "../../catalog.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { print } from "../../output.ts";
 import { percent, properties, table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../../target.ts";
+import { hubLosses } from "../hub-losses.ts";
 import { hubTable } from "../hub-table.ts";
 
 const LIMITS_SHOWN = 3;
@@ -52,8 +54,9 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
 }
 
 /** The id is not looked up in the catalog, which may no longer list a hub that deletions still wait for. */
-async function remove(id: string, options: TargetOptions): Promise<void> {
+async function remove(id: string, options: TargetOptions & Consent): Promise<void> {
   const target = await resolveTarget(options, "admin");
+  await guard(await hubLosses(target, id), options, `To keep that data, start ${id} again`);
   const removed = await callOk(target, ({ admin }) => admin.hubs[":id"].$delete({ param: { id }, header: {} }));
   print(options.json, removed, () => `${id} counts as left. Remove it from the federation file too, if it is there.`);
 }

@@ -23,13 +23,10 @@ test("regions are listed as the hubs have decided, those without a decision as a
 });
 
 test("remove waits for the ballot and prints how to undo it", async () => {
-  let asked = 0;
-  edge.says = () => {
-    asked += 1;
-    return asked === 1 ? [202, ballot("pending")] : [200, ballot("committed", [{ hub_id: "a", vote: "yes" }])];
-  };
+  edge.says = ({ method }) =>
+    method === "POST" ? [202, ballot("pending")] : [200, ballot("committed", [{ hub_id: "a", vote: "yes" }])];
   const { out } = await edge.run("regions", "remove", "east", "--force", "--token", "t");
-  expect(edge.asked[0]?.body).toEqual({
+  expect(edge.asked.find(({ method }) => method === "POST")?.body).toEqual({
     group: "global",
     kind: "ballot",
     key: "mpreg/regions/east",

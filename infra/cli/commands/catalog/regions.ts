@@ -4,11 +4,13 @@ import type { RegistryStatus } from "../../../../client/answers.ts";
 import { callOk, type Target } from "../../../base/api.ts";
 import { counted } from "../../../base/plural.ts";
 import { passBallot } from "../../ballot.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { regionAt } from "../../hubs-named.ts";
 import { print } from "../../output.ts";
 import { mpregLine } from "../../shell.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+import { regionLosses } from "../hub-losses.ts";
 
 interface Region {
   readonly region: string;
@@ -17,9 +19,7 @@ interface Region {
   readonly alive: number;
 }
 
-interface RemoveOptions extends TargetOptions {
-  readonly force?: boolean;
-}
+type RemoveOptions = TargetOptions & Consent;
 
 export const PREFIX = "mpreg/regions/";
 
@@ -83,9 +83,10 @@ async function list(options: TargetOptions): Promise<void> {
   );
 }
 
-async function decide(typed: string, value: { state: Region["state"]; force?: boolean }, options: TargetOptions) {
+async function decide(typed: string, value: { state: Region["state"]; force?: boolean }, options: RemoveOptions) {
   const target = await resolveTarget(options, "admin");
   const region = await regionAt(target, typed);
+  if (value.state === "removed") await guard(await regionLosses(target, region), options);
   const proposal = await passBallot(target, { key: `${PREFIX}${region}`, value }, region, options.stateDir);
   const yes = proposal.votes.filter(({ vote }) => vote === "yes").length;
   const back = mpregLine(value.state === "removed" ? `regions add ${region}` : "regions", options.stateDir);

@@ -7,7 +7,9 @@ import { refuseUnwritable, UnusablePath } from "../../../base/runtime/files.ts";
 import { addressesOf } from "../../../deploy/deployable-sites.ts";
 import { deployedHosts } from "../../../deploy/deployed-hosts.ts";
 import { readFederationState } from "../../../local/federation-state.ts";
+import type { Consent } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
+import { guardOverwrite } from "../../overwritten.ts";
 import { knownName, separateNames } from "../../parse-name.ts";
 import { durationMs } from "../../parse-time.ts";
 import { onStopSignal } from "../../stop-signals.ts";
@@ -30,7 +32,7 @@ const TIME_LIMIT_MS = 210_000;
 /** A new host needs its DNS record and its certificate. */
 const NEW_HOST_WAIT_MS = 60_000;
 
-interface Flags extends TargetOptions {
+interface Flags extends TargetOptions, Consent {
   readonly only?: readonly string[];
   readonly clusterUrl?: string;
   readonly site?: readonly string[];
@@ -55,6 +57,7 @@ async function run(urls: readonly string[], flags: Flags): Promise<void> {
   const waitMs = durationMs(flags.wait, "--wait", { unit: "s" });
   const clusterUrl = flags.clusterUrl === undefined ? undefined : webAddress(flags.clusterUrl, "--cluster-url");
   const sites = flags.site?.map((site) => webAddress(site, "--site"));
+  await guardOverwrite(flags.report, "a report of mpreg verify", /"edges":.*"started_at":/s, flags);
   const edges = await edgesOf(urls, flags);
   const report = await verify({
     only,

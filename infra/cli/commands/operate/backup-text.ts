@@ -2,7 +2,7 @@
 import type { Restored } from "../../../../client/answers.ts";
 import { counted } from "../../../base/plural.ts";
 import type { Summary } from "../../backup/documents.ts";
-import { table } from "../../table.ts";
+import { someOf, table } from "../../table.ts";
 
 export function summaryText(file: string, summary: Summary): string {
   const { federation, created_at, groups, sites, declared_clusters, clusters, heartbeat_clusters, eventual_keys } =
@@ -59,6 +59,47 @@ export function gapsOf({
       `${failed_hubs.join(", ")} had failed, so the latest clusters and eventual keys from there may be missing`,
     );
   return gaps;
+}
+
+interface Planned {
+  readonly written: number;
+  readonly deleted: number;
+  readonly lost?: { readonly count: number; readonly names: readonly string[] } | undefined;
+}
+
+/** Lists what a restore with `--replace` would overwrite or delete. `plans` are the results of its checks. */
+export function replacedLines(plans: readonly Restored[]): string[] {
+  const groups = plans.flatMap((plan) => plan.groups);
+  const lineOf = (singular: string, plural: string, found: readonly (Planned | undefined)[]): string[] => {
+    const parts = found.filter((part) => part !== undefined);
+    // An edge of 0.5.0 does not say which of its writes replace something.
+    const count = parts.reduce((sum, { lost, written, deleted }) => sum + (lost?.count ?? written + deleted), 0);
+    const names = parts.flatMap(({ lost }) => lost?.names ?? []);
+    const isExact = parts.every(({ lost, written }) => lost || written === 0);
+    const what = `${isExact ? "" : "up to "}${counted(count, singular, plural)}`;
+    return count === 0
+      ? []
+      : [`${what} would be overwritten or deleted${names.length > 0 ? `: ${someOf(names, count)}` : ""}`];
+  };
+  return [
+    ...groups.flatMap((one) => [
+      ...lineOf(`key of ${one.group}`, `keys of ${one.group}`, [one]),
+      ...lineOf(`proposal of ${one.group}`, `proposals of ${one.group}`, [
+        one.proposals && { ...one.proposals, written: 0 },
+      ]),
+      ...lineOf("namespace's sites file", "namespaces' sites files", [one.declarations]),
+    ]),
+    ...lineOf(
+      "cluster",
+      "clusters",
+      plans.map(({ clusters }) => clusters),
+    ),
+    ...lineOf(
+      "eventual key",
+      "eventual keys",
+      plans.map(({ eventual_keys }) => eventual_keys),
+    ),
+  ];
 }
 
 export function unfinishedText({ clusters }: Summary, restored: Restored): string {

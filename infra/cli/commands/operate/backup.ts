@@ -21,11 +21,13 @@ import {
 } from "../../backup/documents.ts";
 import { inRounds } from "../../backup/in-rounds.ts";
 import type { Secret } from "../../backup/seal.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
+import { guardOverwrite } from "../../overwritten.ts";
 import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../../project.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { confirmingTakeOver } from "../sites/apply.ts";
-import { deviationsOf, gapsOf, restoredText, summaryText, unfinishedText } from "./backup-text.ts";
+import { deviationsOf, gapsOf, replacedLines, restoredText, summaryText, unfinishedText } from "./backup-text.ts";
 
 export interface SecretOptions {
   readonly keyFile?: string;
@@ -33,11 +35,11 @@ export interface SecretOptions {
   readonly plain?: boolean;
 }
 
-interface BackupOptions extends TargetOptions, SecretOptions {
+interface BackupOptions extends TargetOptions, SecretOptions, Consent {
   readonly inspect?: boolean;
 }
 
-interface RestoreOptions extends TargetOptions, SecretOptions {
+interface RestoreOptions extends TargetOptions, SecretOptions, Consent {
   readonly replace?: "everything";
   readonly only?: readonly string[];
   readonly without?: readonly string[];
@@ -106,6 +108,7 @@ async function run(file: string, options: BackupOptions): Promise<void> {
     ].flat();
     if (precious.some((each) => resolve(each) === resolve(file)) || file.endsWith(".join"))
       throw usageError(`${file} is not a backup, and would be overwritten. Name a new file for the backup`);
+    await guardOverwrite(file, "a backup", /^\s*\{.*"format": ?"mpreg-backup/s, options);
     await backupTo(file, secret, await resolveTarget(options, "admin"));
   }
   const summary = await checked(file, secret);
@@ -215,6 +218,7 @@ export async function restoreFrom(
     without = [],
     takeOver,
     ignoreClock,
+    yes,
   }: Omit<RestoreOptions, keyof (TargetOptions & SecretOptions)> = {},
   adapt = (document: BackupDocument): BackupDocument => document,
 ): Promise<Restored> {
@@ -254,6 +258,8 @@ export async function restoreFrom(
     const query = takeOver || isConfirmed ? ({ take_over: "true" } as const) : {};
     const plans: Restored[] = [];
     await send({ ...query, check: "only" }, "checking", plans);
+    if (replace)
+      await guard(replacedLines(plans), { yes }, "To keep the present data, first run mpreg backup with another file");
     return send(query, "restoring", plans);
   });
 }
@@ -307,7 +313,7 @@ function sumOf(a: Restored, b: Restored): Restored {
   for (const name of SECTION_NAMES) {
     const [first, second] = [a[name], b[name]];
     if (!first || !second) continue;
-    const total = (count: keyof typeof first): number => first[count] + second[count];
+    const total = (count: Exclude<keyof typeof first, "lost">): number => first[count] + second[count];
     sum[name] = {
       entries: total("entries"),
       written: total("written"),

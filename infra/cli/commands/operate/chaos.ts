@@ -2,15 +2,18 @@
 import type { Command } from "commander";
 import { usageError } from "../../../base/errors.ts";
 import { control } from "../../../local/control-client.ts";
+import { planetToken } from "../../../local/planet-token.ts";
 import type { PairChange, PairState } from "../../../local/wan/control.ts";
+import type { Consent } from "../../guard.ts";
 import { print } from "../../output.ts";
 import { percentage } from "../../parse-number.ts";
 import { durationMs } from "../../parse-time.ts";
 import { mpregLine } from "../../shell.ts";
 import { table } from "../../table.ts";
 import { jsonOption, localPlanet, regionOf, stateDirOption } from "../../target.ts";
+import { guardChange } from "../preview.ts";
 
-interface ChaosOptions {
+interface ChaosOptions extends Consent {
   readonly stateDir: string;
   readonly json?: boolean;
   readonly oneWay?: boolean;
@@ -75,7 +78,11 @@ async function show(options: ChaosOptions): Promise<void> {
 
 async function changeRegion(typed: string, action: "kill" | "start", options: ChaosOptions): Promise<void> {
   const state = await localPlanet(options.stateDir);
-  const { region } = regionOf(state, typed);
+  const { region, url: edge, state: condition } = regionOf(state, typed);
+  if (action === "kill" && condition === "running") {
+    const token = await planetToken(options.stateDir, state, "viewer");
+    await guardChange({ url: edge, token }, { fail: [region] }, options);
+  }
   const began = Date.now();
   const url = `${state.supervisor.url}/regions/${encodeURIComponent(region)}/${action}`;
   const answer = await control<{ pid: number; backend_pid: number }>(url, state.control_key, "POST");

@@ -25,6 +25,8 @@ interface Choice {
   readonly hub: string;
   readonly isGlobal: boolean;
   readonly force: boolean;
+  /** Runs before the first change, with the replicas of the other logs. It throws to change nothing. */
+  approve?(discarded: readonly GroupLog[]): Promise<void>;
   /** Resolves once the logs are on a disk. */
   save(logs: readonly SavedLog[]): Promise<void>;
 }
@@ -68,6 +70,7 @@ export async function keepLog(calls: GroupCalls, choice: Choice): Promise<SavedL
   if (!keep || !best?.last_index) throw new CommandError(`${choice.hub} has no log. Name a hub that has one`);
   const isOther = ({ lineage }: GroupLog): boolean => lineage !== 0 && lineage !== keep;
   refuseHarm(best, all.filter(isOther), choice.force);
+  await choice.approve?.(all.filter(isOther));
 
   for (const { hub_id } of all.filter(isOther)) await calls.repair(hub_id, { step: "stop", keep });
   // Until now, these logs could grow.

@@ -9,15 +9,15 @@ import { CommandError, usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
 import { refuseUnwritable } from "../../../base/runtime/files.ts";
 import { hideSecretFiles } from "../../../base/wrangler/secret-files.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
 import { type Column, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { type GroupCalls, keepLog, replicasOf, type SavedLog } from "./keep-log-steps.ts";
 
-interface KeepLogOptions extends TargetOptions {
+interface KeepLogOptions extends TargetOptions, Consent {
   readonly group: string;
   readonly save?: string;
-  readonly force?: boolean;
 }
 
 const GLOBAL_GROUP = "global";
@@ -59,7 +59,11 @@ async function run(hub: string | undefined, options: KeepLogOptions): Promise<vo
     for (const { hubs, keys } of logs)
       progress(`saved ${counted(keys.length, "key")} of ${hubs.join(", ")} in ${file}`);
   };
-  const saved = await keepLog(calls, { hub, isGlobal: group === GLOBAL_GROUP, force, save });
+  const lossOf = ({ hub_id, keys }: GroupLog): string =>
+    `${hub_id} would lose its log with ${counted(keys, "key")}, which would be kept only in ${file}`;
+  const approve = (discarded: readonly GroupLog[]): Promise<void> =>
+    guard(discarded.filter(({ keys }) => keys > 0).map(lossOf), options);
+  const saved = await keepLog(calls, { hub, isGlobal: group === GLOBAL_GROUP, force, approve, save });
   const result = {
     group,
     kept: hub,

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { testEdge } from "../edge.test-helper.ts";
 
 const GROUPS = ["global", "us-east", "eu-west"];
@@ -116,4 +116,27 @@ test("a restore that finds no room says that it is incomplete", async () => {
   expect((await edge.run("restore", await withSections())).error?.message).toMatch(
     /full.*incomplete, and up to 2 of 2 clusters/s,
   );
+});
+
+test("--replace everything guards what it would overwrite or delete, and only that", async () => {
+  vi.stubEnv("MPREG_CONFIRM", "1");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const whole = await withSections();
+  const restore = async (counts: object, ...flags: string[]) => {
+    const plan = { entries: 9, written: 9, deleted: 0, ended: 0, kept: 0, ...counts };
+    edge.says = () => [200, { groups: [{ group: "global", ...plan }], clusters: plan }];
+    return (await edge.run("restore", whole, "--replace", "everything", ...flags)).error?.body;
+  };
+  const lost = { count: 7, names: [..."abcde"] };
+  expect(await restore({ lost })).toHaveProperty("losses", [
+    "7 keys of global would be overwritten or deleted: a, b, c, d, e and 2 more",
+    "7 clusters would be overwritten or deleted: a, b, c, d, e and 2 more",
+  ]);
+  // An edge of 0.5.0 only counts.
+  expect(await restore({ deleted: 1 })).toHaveProperty("losses.1", "up to 10 clusters would be overwritten or deleted");
+  expect(written()).toEqual([]);
+  expect(await restore({ lost: { count: 0, names: [] } })).toBeUndefined();
+  expect(await restore({ lost }, "--yes")).toBeUndefined();
+  expect(written()).toHaveLength(2);
 });

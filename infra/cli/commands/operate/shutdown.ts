@@ -8,15 +8,17 @@ import {
   regionDeparted,
   unfinishedText,
 } from "../../../base/rollout/hub-duties.ts";
+import type { Consent } from "../../guard.ts";
 import { hubsNamed } from "../../hubs-named.ts";
 import { endSteps, print, step } from "../../output.ts";
 import { mpregLine } from "../../shell.ts";
 import { accessOf, resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+import { shutdownLosses } from "../hub-losses.ts";
+import { guardChange } from "../preview.ts";
 import { waitOf } from "./drain.ts";
 
-interface ShutdownOptions extends TargetOptions {
+interface ShutdownOptions extends TargetOptions, Consent {
   readonly wait?: boolean;
-  readonly force?: boolean;
   readonly timeout: string;
 }
 
@@ -35,6 +37,8 @@ async function shutdown(name: string, options: ShutdownOptions): Promise<void> {
   const target = await resolveTarget(options, "admin");
   const access = accessOf(target);
   const hubs = await hubsNamed(target, name, options.stateDir);
+  const ids = hubs.map(({ hub_id }) => hub_id);
+  await guardChange(target, { drain_hubs: ids, services: [] }, options, await shutdownLosses(target, ids));
   const latest = new Map<string, Departure>();
   const progress = (answer: Departure): void => {
     latest.set(answer.hub_id, answer);

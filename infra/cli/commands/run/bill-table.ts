@@ -2,6 +2,7 @@
 import type { Bill, BillLine, Federation } from "../../../../hub-core/base/config/index.ts";
 import { BILLED_FRESHNESS_MS } from "../../../../hub-core/services/traffic/feed-pace.ts";
 import { counted } from "../../../base/plural.ts";
+import { itemText } from "../../../deploy/bill/paid-plan.ts";
 import type { Plan } from "../../../deploy/plan.ts";
 import { type Column, table, wrapped } from "../../table.ts";
 
@@ -49,7 +50,7 @@ export function billTable({
   const head = `A month's bill in USD, at the platform's prices of ${first[1].prices_as_of}, when ${traffic}:`;
   const item: Column<(typeof rows)[number]> = {
     title: "item",
-    value: (row) => (row === "total" ? "total" : first[1].lines[row]?.item),
+    value: (row) => (row === "total" ? "total" : itemText(first[1].lines[row]?.item ?? "")),
   };
   const free: Column<(typeof rows)[number]> = {
     title: "free",

@@ -16,7 +16,7 @@ import {
   subdomainOf,
   type Zone,
 } from "../../../deploy/account.ts";
-import { paidPlanReasons } from "../../../deploy/bill/paid-plan.ts";
+import { itemText, paidPlanReasons } from "../../../deploy/bill/paid-plan.ts";
 import { botWarnings } from "../../../deploy/bot-fight-mode.ts";
 import { rejects } from "../../../deploy/changed-deployment.ts";
 import { type Attachment, type Claim, claimsOf, recordsInTheWay } from "../../../deploy/claims.ts";
@@ -201,7 +201,7 @@ async function reportPlan(account: Account, federation: Federation, sites: Deplo
     trafficWith(sites, { rps: 0, scrapeInterval: 0 }),
   );
   const finding = isPaid === null ? "the token may not read the plan" : "the account has no Workers Paid plan";
-  progress(`warning: ${finding}. The free plan is not enough (${reason})`);
+  progress(`warning: ${finding}. The free plan is not enough (${itemText(reason)})`);
 }
 
 export async function warnOfBots(

@@ -18,12 +18,14 @@ import {
   configAdvice,
   isWrittenFrom,
   lastWritten,
+  replacedFiles,
   unguardedScript,
   wranglerFolder,
   writeRepositoryFiles,
 } from "../../../deploy/repository-files.ts";
 import { DEFAULT_STATE_DIR } from "../../../local/federation-state.ts";
 import { DEFAULT_TOPOLOGY, InvalidTopology } from "../../../local/topology.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
 import { decimal, wholeNumber } from "../../parse-number.ts";
 import { durationMs } from "../../parse-time.ts";
@@ -41,7 +43,7 @@ const PROFILES = ["responsive", "economy"] as const satisfies readonly BilledPro
 
 export const TOPOLOGY_ARGUMENT = `federation file (default: ${FEDERATION_FILE}, or else the planet in infra/topologies)`;
 
-interface PlanOptions {
+interface PlanOptions extends Consent {
   readonly profile?: BilledProfile;
   readonly clusters?: string;
   readonly like?: string;
@@ -166,6 +168,7 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
     ...spaceWarnings(clusters ?? 0, like),
   ];
   if (options.write) {
+    await guard(await replacedFiles(deployable, wranglerFolder()), options, "Run this command in another folder");
     await writeWranglerFiles(deployable);
     for (const line of configAdvice(wranglerFolder())) progress(line);
   }

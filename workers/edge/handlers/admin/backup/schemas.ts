@@ -255,10 +255,18 @@ export interface RestoreOptions {
   readonly ignoreClock: boolean;
 }
 
+const lostSchema = z
+  .object({ count: z.int(), names: z.array(z.string()) })
+  .optional()
+  .openapi({
+    description: "In a check with `replace`, the number and the first names of what would be overwritten or deleted",
+  });
+
 const countsSchema = z.object({
   entries: z.int(),
   written: z.int(),
   deleted: z.int(),
+  lost: lostSchema,
   ended: z.int().openapi({ description: "Number of proposals or maintenance windows that ended after the backup" }),
 });
 
@@ -280,6 +288,7 @@ const restoredGroupSchema = z.object({
   keys: z.int(),
   written: z.int().openapi({ description: "Number of keys written. The others already had the right value" }),
   deleted: z.int(),
+  lost: lostSchema,
   kept_splits: z.array(z.string()).optional().openapi({ description: "The services whose present split stays" }),
   proposals: restoredProposalsSchema.optional(),
   declarations: countsSchema.optional().openapi({ description: "Counts namespaces with sites" }),

@@ -8,7 +8,7 @@ import type { LogEnds } from "../../../../../hub-core/catalog/registry/index.ts"
 import type { ReplyTo, RequestOf } from "../../../../../hub-core/hub/index.ts";
 import { jsonBytes } from "../../../filters/http/index.ts";
 import { type AskedKind, ask, GLOBAL_HERE, type HubContext, isIncomplete } from "../../../hub-client/index.ts";
-import { notEmpty } from "./not-empty.ts";
+import { lostPart, notEmpty } from "./not-empty.ts";
 import { type Write, withRetries, writeAll } from "./retries.ts";
 import { checksumOfPage, type Page, type RestoredEntries, type RestoreOptions } from "./schemas.ts";
 
@@ -148,6 +148,7 @@ export async function restorePage<Entry>(
     deleted: surplus.length - spared.size,
     ended,
     kept: kept + spared.size,
+    ...lostPart([...surplus, ...changed.map(section.idOf)], { check, replace }),
   });
 }
 

@@ -10,7 +10,7 @@ import { mayUseReserve } from "../../../../../hub-core/protocols/state/strong/in
 import { sleep } from "../../../../../lib/waits.ts";
 import { GLOBAL_HERE, type HubContext } from "../../../hub-client/index.ts";
 import { decide } from "../configuration/index.ts";
-import { notEmpty } from "./not-empty.ts";
+import { lostPart, notEmpty } from "./not-empty.ts";
 import { writeHere } from "./reach.ts";
 import { type Write, withRetries, writeAll } from "./retries.ts";
 import type { BackupPart, GroupBackup, RestoredGroup, RestoreOptions } from "./schemas.ts";
@@ -23,6 +23,7 @@ interface Plan {
   /** Keys to write, with their values as JSON text. */
   readonly missing: readonly (readonly [key: string, value: string])[];
   readonly surplus: readonly string[];
+  readonly overwritten: readonly string[];
   readonly keptSplits: string[];
 }
 
@@ -48,13 +49,14 @@ export async function restoreKeys(
     c.env.renewCopies?.();
     await sleep(c.env.revocationWaitMs);
   }
-  const { group, revision, keys, missing, surplus, keptSplits } = plan.value;
+  const { group, revision, keys, missing, surplus, overwritten, keptSplits } = plan.value;
   return answered({
     group,
     revision,
     keys,
     written: missing.length,
     deleted: surplus.length,
+    ...lostPart([...surplus, ...overwritten], { check, replace }),
     ...(keptSplits.length > 0 && { kept_splits: keptSplits }),
   });
 }
@@ -90,7 +92,9 @@ async function planFor(
   for (const [key, value] of here)
     if (isRevocation(key) && !revokesMore(wanted.get(key), value)) wanted.set(key, value);
   const missing = [...wanted].filter(([key, value]) => present.value.keys.get(key) !== value);
-  return answered({ group, revision, keys, missing, surplus, keptSplits: config?.kept ?? [] });
+  const leased = new Set(present.value.leased);
+  const overwritten = missing.map(([key]) => key).filter((key) => present.value.keys.has(key) || leased.has(key));
+  return answered({ group, revision, keys, missing, surplus, overwritten, keptSplits: config?.kept ?? [] });
 }
 
 /** A subject that was revoked twice has one key, and the later time covers more of its tokens. */

@@ -1,0 +1,92 @@
+/** Finds what is lost when hubs stop or are given up. A look-up that fails never stops the command. */
+import type { RegistryStatus } from "../../../client/answers.ts";
+import { type CallOptions, callOk, type Target } from "../../base/api.ts";
+import { counted } from "../../base/plural.ts";
+import { someOf } from "../table.ts";
+
+type Hubs = RegistryStatus["hubs"];
+
+const BRIEFLY: CallOptions = { timeoutMs: 3_000 };
+const MOST_KEYS = 1_000;
+
+const isRunning = ({ state }: Hubs[number]): boolean => state === "alive" || state === "suspect";
+
+function statusOf(target: Target): Promise<RegistryStatus | null> {
+  return callOk(target, ({ api }) => api.registry.status.$get(), BRIEFLY).catch(() => null);
+}
+
+/** Counts and names the keys in a region's own scope. Null if it has none, and undefined if it does not answer. */
+async function keysOf(target: Target, region: string): Promise<string | null | undefined> {
+  const query = { scope: `region:${region}`, consistency: "stale", limit: String(MOST_KEYS) } as const;
+  const page = await callOk(target, ({ api }) => api.state.$get({ query }), BRIEFLY).catch(() => null);
+  if (!page?.keys) return undefined;
+  const names = page.keys.map(({ key }) => key).filter((key) => !key.startsWith("mpreg/"));
+  const count = `${page.next_cursor ? "more than " : ""}${counted(names.length, "key")}`;
+  return names.length > 0 ? `${count} in the scope ${region} (${someOf(names)})` : null;
+}
+
+export async function shutdownLosses(target: Target, leaving: readonly string[]): Promise<string[]> {
+  const { hubs = [], clusters } = (await statusOf(target)) ?? {};
+  const [going, staying] = [true, false].map((goes) =>
+    hubs.filter((hub) => isRunning(hub) && leaving.includes(hub.hub_id) === goes),
+  ) as [Hubs, Hubs];
+  if (going.length === 0) return [];
+  if (staying.length === 0) {
+    const listed = await callOk(target, ({ api }) => api.services.$get({ query: {} }), BRIEFLY).catch(() => null);
+    const names = listed?.services?.map(({ name }) => name) ?? [];
+    const served = clusters?.total
+      ? `${counted(clusters.total, "cluster")}${names.length > 0 ? ` of ${someOf(names)}` : ""}`
+      : null;
+    return [
+      `no hub would be left running, so no key could be read or written${served ? `, and nothing would check ${served}` : ""}`,
+    ];
+  }
+  // The global hub does not hold the keys of its region.
+  const regionsOf = (all: Hubs): string[] => all.flatMap(({ tier, region }) => (tier === "global" ? [] : region));
+  const deserted = [...new Set(regionsOf(going))].filter((region) => !regionsOf(staying).includes(region));
+  const keys = await Promise.all(deserted.map((region) => keysOf(target, region)));
+  return keys.flatMap((text) => (text ? `${text} could not be read or written until a hub returns there` : []));
+}
+
+export async function regionLosses(target: Target, region: string): Promise<string[]> {
+  const status = await statusOf(target);
+  const hubs = status?.hubs?.filter((hub) => hub.region === region) ?? [];
+  if (hubs.length === 0 || status?.removed_regions?.includes(region)) return [];
+  const running = hubs.filter(isRunning).map(({ hub_id }) => hub_id);
+  const [keys, page] = await Promise.all([
+    running.length > 0 ? keysOf(target, region) : undefined,
+    callOk(target, ({ api }) => api.clusters.$get({ query: { region } }), BRIEFLY).catch(() => null),
+  ]);
+  const reporting = (page?.clusters ?? []).flatMap(({ cluster_id, ttl_ms }) => (ttl_ms ? cluster_id : []));
+  return [
+    ...(running.length > 0
+      ? [
+          `${counted(running.length, "running hub")} (${someOf(running)}) would leave, and ${region} would refuse the registrations and heartbeats of Workers and agents`,
+        ]
+      : []),
+    ...(keys === null
+      ? []
+      : [
+          `the federation and its backups would lose ${keys ?? `any keys in the scope ${region}, which does not answer`}`,
+        ]),
+    ...(reporting.length > 0 ? [`${someOf(reporting)} would expire without heartbeats to another region`] : []),
+  ];
+}
+
+/** A hub that was shut down has handed everything over, and the hubs refuse to remove one that runs. */
+export async function hubLosses(target: Target, id: string): Promise<string[]> {
+  const { hubs = [], missing_hubs: missing = [] } = (await statusOf(target)) ?? {};
+  const hub = hubs.find(({ hub_id }) => hub_id === id);
+  const isLast =
+    hub?.state === "failed" &&
+    hub.tier !== "global" &&
+    !hubs.some(
+      (other) => other !== hub && other.region === hub.region && other.tier !== "global" && other.state !== "left",
+    );
+  return [
+    ...(missing.includes(id)
+      ? [`the other hubs lack records of ${id}, so the clusters and eventual keys that only it has would be given up`]
+      : []),
+    ...(isLast ? [`${id} is the last hub of ${hub.region}, so no other hub has the keys in that scope`] : []),
+  ];
+}

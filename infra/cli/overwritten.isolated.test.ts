@@ -1,0 +1,69 @@
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { checksumOf } from "./backup/documents.ts";
+import { testEdge } from "./commands/edge.test-helper.ts";
+import { programFor } from "./program.ts";
+
+const edge = testEdge();
+const home = process.cwd();
+let folder: string;
+
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), "mpreg-overwritten-"));
+  process.chdir(folder);
+  vi.stubEnv("MPREG_CONFIRM", "1");
+  vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  await writeFile("notes.txt", "my notes");
+});
+afterEach(async () => {
+  vi.unstubAllEnvs();
+  process.chdir(home);
+  await rm(folder, { recursive: true });
+});
+
+const refusal = (loss: string) => ({ body: { losses: [expect.stringContaining(loss)] } });
+
+test("backup guards an unrelated file, and replaces an earlier backup without a question", async () => {
+  const at = "2026-05-01T10:00:00.000Z";
+  const groups = [{ group: "global", revision: 1, taken_at: at, keys: [], leased_keys: 0 }];
+  const about = { format: "mpreg-backup", version: 1, federation: "f", federation_groups: ["global"], created_at: at };
+  edge.says = ({ text }) =>
+    text.includes("sections")
+      ? [400, { status: 400, code: "invalid_request" }]
+      : [200, { ...about, groups, checksum: checksumOf(groups) }];
+  await writeFile("key", "1".repeat(64));
+  expect((await edge.run("backup", "notes.txt", "--plain")).error).toMatchObject(refusal("notes.txt is not a backup"));
+  expect(await readFile("notes.txt", "utf8")).toBe("my notes");
+  for (const flags of [["--plain", "--yes"], ["--key-file", "key"], ["--plain"]])
+    expect((await edge.run("backup", "notes.txt", ...flags)).error).toBeNull();
+});
+
+test("verify guards an unrelated file, and replaces an earlier report without a question", async () => {
+  edge.says = () => [403, { status: 403, code: "forbidden" }];
+  const verify = async (file: string) => (await edge.run("verify", "--report", file)).error;
+  expect(await verify("notes.txt")).toMatchObject(refusal("notes.txt is not a report"));
+  expect(edge.asked).toEqual([]);
+  await writeFile("report.json", JSON.stringify({ federation: "f", edges: [], started_at: "" }, null, 2));
+  for (const file of ["report.json", "/dev/null"]) expect(await verify(file)).not.toHaveProperty("body.losses");
+});
+
+test("plan --write guards the files of another federation", async () => {
+  const printed = vi.spyOn(process.stdout, "write").mockReturnValue(true);
+  const write = async (name: string): Promise<unknown> => {
+    const text = `federation: { name: ${name}, workers_subdomain: acme }
+regions: [{ id: ${name}, coordinates: { latitude: 0, longitude: 0 } }]
+hubs:
+  - { id: global-hub, region: ${name}, hub_tier: global }
+  - { id: regional-hub, region: ${name}, hub_tier: regional, parent_hub: global-hub }`;
+    await writeFile(`${name}.yaml`, text);
+    const args = ["plan", `${name}.yaml`, "--write"];
+    return (await programFor(args)).parseAsync(args, { from: "user" });
+  };
+  await write("shop");
+  expect(printed.mock.calls.join()).toMatch(/^KV reads {2}/m);
+  await write("shop");
+  await expect(write("blog")).rejects.toMatchObject(refusal("belong to the federation shop"));
+  expect(await readFile("wrangler.toml", "utf8")).toContain("[env.shop]");
+});
