@@ -3,6 +3,8 @@
  * clause without a period.
  */
 import { type ByLabel, type GivenLabels, LABEL_NAMES } from "../hub-core/base/cluster-labels.ts";
+import { booleanIn } from "../hub-core/base/input/boolean-text.ts";
+import { plainNumber } from "../hub-core/base/json/exact-json.ts";
 import { greatCircleKm } from "../hub-core/base/network/great-circle.ts";
 import { type Coordinates, DEFAULT_NAMESPACE } from "../hub-core/base/types.ts";
 
@@ -125,8 +127,20 @@ function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
 
 /** Describes a write that gives a key a value of another type. Null if the type stays, or if the key held null. */
 export function typeChange(before: unknown, after: unknown): string | null {
-  const [from, to] = [typeOf(before), typeOf(after)];
-  return from === to || before === null || before === undefined ? null : `holds ${from}, and would hold ${to}`;
+  if (before === null || before === undefined) return null;
+  const [from, to] = [typeOf(plainNumber(before)), typeOf(plainNumber(after))];
+  // The texts "0" and "1" are usually ids.
+  const isSwitch =
+    typeof before === "string" ? /\D/.test(before) && booleanIn(before) !== undefined : from === "a boolean";
+  if (!isSwitch || typeof after !== "string") return from === to ? null : `holds ${from}, and would hold ${to}`;
+  const meant = booleanIn(after);
+  if (meant === undefined)
+    return `holds ${from === to ? `the text ${before}` : from}, and would hold ${from === to ? "another text" : to}, which an if counts as ${after !== ""}`;
+  if (from === to) return null;
+  const caveat = meant
+    ? ""
+    : ". Only state.flag of 0.6.0 or later reads it as false, and any other if counts it as true";
+  return `holds ${from}, and would hold ${to}${caveat}`;
 }
 
 function typeOf(value: unknown): string {

@@ -70,7 +70,7 @@ export const EXAMPLES: readonly string[] = [
   "mpreg state list config/",
   "mpreg state watch config/",
   "mpreg lock locks/migration -- ./migrate.sh --all",
-  "mpreg lock locks/report --timeout 0 -- sh -c 'echo $MPREG_FENCING_TOKEN'",
+  "mpreg lock locks/report --timeout 0 --hold 1m -- sh -c 'echo $MPREG_FENCING_TOKEN'",
   "mpreg leases list --scope eu-west",
   'mpreg leases show "$LEASE"',
   "mpreg leases grant 5m",

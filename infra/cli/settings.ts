@@ -5,6 +5,7 @@ import { fromText } from "../../hub-core/base/config/from-text.ts";
 import { hotSettings } from "../../hub-core/base/config/hot-settings.ts";
 import { knownKeys, schemaAt } from "../../hub-core/base/config/schema-walk.ts";
 import { unified } from "../../hub-core/base/input/names.ts";
+import { plainNumber } from "../../hub-core/base/json/exact-json.ts";
 import { usageError } from "../base/errors.ts";
 import { suggestion } from "./parse-name.ts";
 
@@ -18,6 +19,9 @@ export interface Setting {
   readonly source: "agreed" | "file";
   readonly changeable: boolean;
 }
+
+/** The strong key that has the agreed settings. */
+export const CONFIG_KEY = "mpreg/config";
 
 /** The settings that can change while hubs run. */
 export const CHANGEABLE: readonly string[] = knownKeys(hotSettings, []).flatMap((section) =>
@@ -83,4 +87,23 @@ export function withSetting(agreed: Sections, name: string, value: unknown): Sec
   const { [section]: before, ...others } = agreed;
   const entries = Object.entries({ ...before, [key]: value }).filter(([, each]) => each !== undefined);
   return entries.length === 0 ? others : { ...others, [section]: Object.fromEntries(entries) };
+}
+
+/** The entries of a setting such as `routing.splits` that a new value lacks. A single value has none. */
+export function lostEntries(before: unknown, after: unknown): [name: string, value: unknown][] {
+  return Object.entries(entriesOf(before)).filter(([name]) => !Object.hasOwn(entriesOf(after), name));
+}
+
+/** The names of the settings, and of their entries, that a new value of `CONFIG_KEY` lacks. */
+export function lostSettings(before: unknown, after: unknown, path = ""): string[] {
+  return Object.entries(entriesOf(before)).flatMap(([name, value]) =>
+    Object.hasOwn(entriesOf(after), name)
+      ? lostSettings(value, entriesOf(after)[name], `${path}${name}.`)
+      : path + name,
+  );
+}
+
+export function entriesOf(value: unknown): Readonly<Record<string, unknown>> {
+  const isMapping = typeof plainNumber(value) === "object" && value !== null && !Array.isArray(value);
+  return isMapping ? (value as Record<string, unknown>) : {};
 }

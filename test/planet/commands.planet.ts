@@ -141,6 +141,16 @@ describe("lock", () => {
     expect(await output("lock held --timeout 0 -- echo --json --version")).toBe("--json --version\n");
   });
 
+  test("--hold keeps the lock after a short job, until its time is over or a signal arrives", async () => {
+    const cron = ["lock", "cron", "--timeout", "0", "--hold"];
+    const { child, ended, printed } = background(...cron, "1h", "--json", "--", "sh", "-c", "exit 3");
+    await expect.poll(() => printed.stderr, PATIENTLY).toContain('"exited"');
+    expect(await planet.mpreg(...cron, "1h", "--", "echo", "ran")).toMatchObject({ code: 75, stdout: "" });
+    child.kill("SIGTERM");
+    expect((await ended).code).toBe(3);
+    expect(await planet.mpreg(...cron, "100ms", "--", "echo", "ran")).toMatchObject({ code: 0, stdout: "ran\n" });
+  });
+
   test("signals that reload a daemon reach the job each time, and a later stop is still graceful", async () => {
     const signals = ["SIGHUP", "SIGUSR1", "SIGUSR2", "SIGHUP"] as const;
     const script = `for (const name of ${JSON.stringify([...new Set(signals)])}) process.on(name, () => console.log(name));

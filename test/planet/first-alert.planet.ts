@@ -75,12 +75,14 @@ test("the guide's file leaves the cluster alone, and its receiver gets the test 
   await expect.poll(() => messages).toContainEqual(expect.stringMatching(/^\/hush .*checkout-dublin/));
 });
 
-test("a test does not guess among several namespaces", async () => {
+test("a test covers every namespace", async () => {
   await apply(FILE.replace("shop", "blog"));
-  expect(await mpreg("notifications test")).toMatchObject({
-    code: 2,
-    stderr: expect.stringMatching(/(blog, shop|shop, blog) have receivers: choose one with --namespace/),
-  });
+  const { code, stdout } = await mpreg("notifications test");
+  expect([code, ...stdout.trim().split("\n").sort()]).toEqual([
+    0,
+    "chat in blog: delivered",
+    "chat in shop: delivered",
+  ]);
 });
 
 test("a file with only notifications removes no declared service", async () => {

@@ -45,3 +45,11 @@ function withThreeNumbers(version: string): string {
     .replace(VERSION, (_, major, minor = 0, patch = 0) => `${major}.${minor}.${patch}`)
     .replace(LEADING_ZEROS, "$1");
 }
+
+/** Names the clusters without a version among those that a rollout has replaced. */
+export const NO_VERSION = "(none)";
+
+/** `wanted` is a range, or the exact name of a version that is no number, such as a commit's hash. */
+export function hasVersion(wanted: string, offered: string | null): boolean {
+  return wanted === (offered ?? NO_VERSION) || versionMatcher(wanted)?.(offered) === true;
+}

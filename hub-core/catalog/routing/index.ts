@@ -39,12 +39,10 @@ export { SELECTED_BY } from "./selection.ts";
 export {
   armsOf,
   hasRunningSplit,
-  hasVersion,
   holdOf,
   isOn,
   isReplaced,
   isStopped,
-  NO_VERSION,
   onItsSide,
   partOf,
   sidesOf,

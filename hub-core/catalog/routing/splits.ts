@@ -3,7 +3,7 @@
  * arm, so the client stays there, even when the arm's share grows.
  */
 import type { Arm, Splits } from "../../base/config/hub-config.ts";
-import { versionMatcher } from "../../base/input/version-range.ts";
+import { hasVersion } from "../../base/input/version-range.ts";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import { hash32 } from "../../base/random.ts";
 import { DEFAULT_NAMESPACE } from "../../base/types.ts";
@@ -26,8 +26,6 @@ const UNHELD = -3;
 const PARTS = 10_000;
 /** A smaller side of a split is a rounding error. */
 const LEAST_SHARE = 1e-9;
-/** Names the clusters without a version among those that a rollout has replaced. */
-export const NO_VERSION = "(none)";
 
 /**
  * Hashes a client into a bucket from 0 to 9999, which is too coarse to identify it. Returns null for an anonymous
@@ -51,11 +49,6 @@ export function armsOf(splits: Splits, namespace: string, service: string): read
 
 export function hasRunningSplit(splits: Splits): boolean {
   return Object.values(splits).some(([first]) => first?.canary === "running");
-}
-
-/** `wanted` is a range, or the exact name of a version that is no number, such as a commit's hash. */
-export function hasVersion(wanted: string, offered: string | null): boolean {
-  return wanted === (offered ?? NO_VERSION) || versionMatcher(wanted)?.(offered) === true;
 }
 
 /**

@@ -1,9 +1,9 @@
 /** Describes a canary for the API, and in the sentences of notifications, the command line and the console. */
 
+import { hasVersion } from "../../base/input/version-range.ts";
 import type { Announcement } from "../../base/machine/announcement.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { Millis } from "../../base/types.ts";
-import { hasVersion } from "../../catalog/routing/index.ts";
 import type { Server } from "../serving/serving.ts";
 import type { Compared, Run } from "./records.ts";
 import { percentOf } from "./run.ts";

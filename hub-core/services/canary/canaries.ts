@@ -1,5 +1,6 @@
 /** Keeps this hub's copy of every canary, reports the counts of its edges, and stops or advances a canary. */
 import type { Splits } from "../../base/config/hub-config.ts";
+import { hasVersion } from "../../base/input/version-range.ts";
 import type { Announcement } from "../../base/machine/announcement.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
@@ -7,7 +8,7 @@ import { answered, type Reply } from "../../base/problem.ts";
 import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { slotKey } from "../../base/wire/record-kind.ts";
-import { hasVersion, splitKey } from "../../catalog/routing/index.ts";
+import { splitKey } from "../../catalog/routing/index.ts";
 import { isListed } from "../namespace-filter.ts";
 import { isCurrent } from "../traffic/figures.ts";
 import type { TrafficRow } from "../traffic/rows.ts";

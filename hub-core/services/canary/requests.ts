@@ -1,10 +1,10 @@
 /** An operator's requests about canaries. Each change is a function from the service's current run to its next one. */
 import type { Splits } from "../../base/config/hub-config.ts";
+import { hasVersion } from "../../base/input/version-range.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
-import { hasVersion } from "../../catalog/routing/index.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { NamespaceFilter } from "../namespace-filter.ts";
 import { CANARIES_SINCE } from "../versions.ts";

@@ -1,8 +1,9 @@
 /** A run is one canary of one service. This file orders the copies of a run, and turns the newest into a split. */
 
 import type { Arm } from "../../base/config/hub-config.ts";
+import { hasVersion, NO_VERSION } from "../../base/input/version-range.ts";
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
-import { hasVersion, NO_VERSION, splitKey } from "../../catalog/routing/index.ts";
+import { splitKey } from "../../catalog/routing/index.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
 import { type Server, serversOf } from "../serving/serving.ts";
 import { CANARY_STATES, type Compared, MAX_BARRED, type Run } from "./records.ts";

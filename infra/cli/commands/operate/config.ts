@@ -4,12 +4,17 @@ import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import type { Supposition } from "../../../../client/what-if.ts";
 import { callOk, nullOn, problemIn, type Target } from "../../../base/api.ts";
-import { CommandError } from "../../../base/errors.ts";
+import { CommandError, usageError } from "../../../base/errors.ts";
+import { quoted } from "../../../base/quoted.ts";
 import { passBallot } from "../../ballot.ts";
 import { nameOf } from "../../catalog.ts";
-import { print } from "../../output.ts";
+import { print, progress } from "../../output.ts";
+import { suggestion } from "../../parse-name.ts";
 import {
+  CONFIG_KEY,
   changeableName,
+  entriesOf,
+  lostEntries,
   parseSetting,
   type Sections,
   type Setting,
@@ -17,8 +22,10 @@ import {
   settingsOf,
   withSetting,
 } from "../../settings.ts";
+import { mpregLine } from "../../shell.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+import { lookUp } from "../look-up.ts";
 import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { shortValue } from "../values.ts";
 
@@ -28,7 +35,7 @@ interface Agreed {
   readonly version: number;
 }
 
-const KEY = "mpreg/config";
+const SPLITS = "routing.splits";
 const ATTEMPTS = 3;
 const APPLIED_WITHIN_MS = 3_000;
 const POLL_MS = 100;
@@ -78,17 +85,73 @@ async function change(typed: string, text: string | undefined, options: PreviewO
   const name = changeableName(typed);
   const value = text === undefined ? undefined : parseSetting(name, text);
   const target = await resolveTarget(options, options.dryRun ? "viewer" : "admin");
-  // No other setting moves clients.
-  const supposed = name === "routing.splits" ? { splits: (value ?? null) as Supposition["splits"] } : null;
-  if (options.dryRun) return printDryRun(target, supposed ?? { services: [] }, options);
-  if (supposed) await guardChange(target, supposed, options);
+  // No other setting moves clients, or has entries.
+  if (name === SPLITS) {
+    const before = await inForce(target, name);
+    await checkServices(target, value, before.value);
+    const supposed = { splits: (value ?? null) as Supposition["splits"] };
+    const losses = entryLosses(name, before, value, options);
+    if (options.dryRun) {
+      for (const loss of losses) progress(`warning: ${loss}`);
+      return printDryRun(target, supposed, options);
+    }
+    await guardChange(target, supposed, options, losses);
+  }
+  if (options.dryRun) return printDryRun(target, { services: [] }, options);
   const agreed = await agree(target, name, value, options.stateDir).catch((error: unknown) => {
-    throw name === "routing.splits" ? withoutQuorum(error) : error;
+    throw name === SPLITS ? withoutQuorum(error) : error;
   });
   await applied(target, agreed);
   print(options.json, { name, value: value ?? null, agreed }, () =>
     text === undefined ? `${name} has its value from the configuration file` : `${name} is ${text}`,
   );
+}
+
+/** The agreed value comes first, because only an admin may ask a hub for the value of its file. */
+async function inForce(target: Target, name: string): Promise<Partial<Pick<Setting, "value" | "source">>> {
+  const input = { param: { key: CONFIG_KEY }, query: { consistency: "stale" } } as const;
+  const [stored, reported] = await Promise.all([
+    lookUp(target, ({ api }) => api.state[":key{[^]+}"].$get(input)),
+    lookUp(target, ({ admin }) => admin.config.$get()),
+  ]);
+  const value = name.split(".").reduce<unknown>((each, part) => entriesOf(each)[part], stored?.value);
+  if (value !== undefined) return { value, source: "agreed" };
+  return (reported && settingsOf(reported).find((each) => each.name === name)) ?? {};
+}
+
+/** `value` is undefined for `config unset`, which changes nothing unless a ballot has set the value. */
+function entryLosses(
+  name: string,
+  before: Partial<Setting>,
+  value: unknown,
+  { url, stateDir }: TargetOptions,
+): string[] {
+  const lost = lostEntries(before.value, value);
+  if (lost.length === 0 || (value === undefined && before.source !== "agreed")) return [];
+  const names = lost.map(([entry]) => entry).join(", ");
+  const all = quoted(JSON.stringify({ ...Object.fromEntries(lost), ...entriesOf(value) }));
+  const edge = url === undefined || url === process.env.MPREG_URL ? "" : ` --url ${quoted(url)}`;
+  const subject = `${name} would lose ${lost.length === 1 ? "the entry" : "the entries"} for ${names}`;
+  const cause =
+    value === undefined ? "the configuration file's value replaces all entries" : "a new value replaces all entries";
+  return [`${subject}, because ${cause}. To lose none, run ${mpregLine(`config set ${name} ${all}${edge}`, stateDir)}`];
+}
+
+/** Checks the new entries of `routing.splits`. An entry that is in force stays valid, so that it can be kept. */
+async function checkServices(target: Target, splits: unknown, before: unknown): Promise<void> {
+  const added = lostEntries(splits, before).map(([service]) => service);
+  // Hubs keep a canary's split under NAMESPACE/SERVICE, and a canary would silently replace such an entry.
+  const internal = added.find((service) => service.includes("/"));
+  if (internal !== undefined)
+    throw usageError(
+      `${internal} is not the name of a service. Write ${internal.split("/").at(-1) || "the name alone"}, whose split applies in every namespace. For one namespace, use mpreg canary start`,
+    );
+  if (added.length === 0) return;
+  const page = await lookUp(target, ({ api }) => api.services.$get({ query: { limit: "1000" } }));
+  if (page?.next_cursor !== null) return;
+  const known = page.services.map(({ name }) => name);
+  for (const service of added.filter((each) => !known.includes(each)))
+    progress(`warning: no cluster offers ${service}${suggestion(service, known)}, so its split has no effect yet`);
 }
 
 /** A split is most urgently removed during an outage, when a vote may be impossible. */
@@ -110,7 +173,7 @@ async function agree(target: Target, name: string, value: unknown, stateDir: str
     const wanted = withSetting(before.value, name, value);
     if (isDeepStrictEqual(wanted, before.value)) return wanted;
     try {
-      await passBallot(target, { key: KEY, value: wanted, expect: { version } }, name, stateDir);
+      await passBallot(target, { key: CONFIG_KEY, value: wanted, expect: { version } }, name, stateDir);
       return wanted;
     } catch (error) {
       if (problemIn(error).state !== "rejected" || attempt === ATTEMPTS) throw error;
@@ -121,7 +184,7 @@ async function agree(target: Target, name: string, value: unknown, stateDir: str
 }
 
 async function readAgreed(target: Target): Promise<Agreed> {
-  const input = { param: { key: KEY }, query: { consistency: "linearizable" } } as const;
+  const input = { param: { key: CONFIG_KEY }, query: { consistency: "linearizable" } } as const;
   const found = await nullOn(
     "key_unknown",
     callOk(target, ({ api }) => api.state[":key{[^]+}"].$get(input)),
@@ -137,4 +200,7 @@ async function applied(target: Target, agreed: Sections): Promise<void> {
     if (isDeepStrictEqual(answer?.agreed, agreed)) return;
     await sleep(POLL_MS);
   }
+  progress(
+    "note: the hubs have agreed, but the nearest one does not report the change yet. Check with mpreg config get",
+  );
 }

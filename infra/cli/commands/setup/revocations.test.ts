@@ -1,5 +1,7 @@
-import { expect, test } from "vitest";
+import { UnsecuredJWT } from "jose";
+import { expect, test, vi } from "vitest";
 import { testEdge } from "../edge.test-helper.ts";
+import { runGuarded } from "../guarded.test-helper.ts";
 
 const edge = testEdge();
 
@@ -9,4 +11,31 @@ test.each([
 ])("token revoke explains the answer %j", async (more, text) => {
   edge.says = () => [201, { subject: "ada", ...more }];
   expect((await edge.run("token", "revoke", "--subject", "ada")).out).toContain(text);
+});
+
+const tokenOf = (sub: string, iat = 1_000): string => `${new UnsecuredJWT({ sub, iat, jti: "j" }).encode()}c2ln`;
+
+test.each([
+  ["admin-1", "the token with which you run this command would be revoked too"],
+  ["grace", "every token that you have issued without --subject"],
+  ["binding:shop", "every Worker with the binding binding:shop would lose"],
+  ["web-1", "the agent of the cluster web-1"],
+  ["ada", ""],
+])("token revoke --subject is guarded if it reaches beyond one person's tokens: %s", async (subject, loss) => {
+  vi.stubEnv("USER", "grace");
+  edge.says = ({ method, url }) =>
+    method === "POST" || url === "/api/clusters/web-1" ? [200, { subject, ttl_ms: 30_000 }] : [404, {}];
+  const run = await runGuarded(edge, "token", "revoke", "--subject", subject, "--token", tokenOf("admin-1"));
+  expect(run).toMatchObject({ hasWritten: loss === "", messages: loss && expect.stringContaining(loss) });
+});
+
+test.each([
+  [tokenOf("ada"), "stays revoked because its subject is ada"],
+  ["j", "stays revoked if its subject is ada"],
+  [tokenOf("ada", 3_000), ""],
+  [tokenOf("grace"), ""],
+])("token unrevoke warns if the token's subject is still revoked: %#", async (token, warning) => {
+  edge.says = () => [200, { revocations: [{ subject: "ada", revoked_at: new Date(2_000_000).toISOString() }] }];
+  const { messages } = await runGuarded(edge, "token", "unrevoke", token);
+  expect(messages).toEqual(warning && expect.stringContaining(warning));
 });

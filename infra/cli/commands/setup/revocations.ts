@@ -2,21 +2,24 @@
 import type { Command } from "commander";
 import { decodeJwt, type JWTPayload } from "jose";
 import type { Revocation } from "../../../../client/answers.ts";
-import { storedName } from "../../../../hub-core/base/input/token-name.ts";
+import { comparedName, storedName } from "../../../../hub-core/base/input/token-name.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
-import { callOk, segment } from "../../../base/api.ts";
+import { callOk, segment, type Target } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
 import { quoted } from "../../../base/quoted.ts";
-import { print } from "../../output.ts";
-import { table } from "../../table.ts";
+import { type Consent, guard } from "../../guard.ts";
+import { print, progress } from "../../output.ts";
+import { firstOf, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+import { lookUp } from "../look-up.ts";
 
-interface RevokeOptions extends TargetOptions {
+interface RevokeOptions extends TargetOptions, Consent {
   readonly subject?: string;
   readonly reason?: string;
 }
 
 const PAGE = "1000";
+const MOST_NAMED = 5;
 const UNCHECKED =
   "Issued tokens are not recorded, so MPREG cannot verify that such a token exists: check what you typed.";
 
@@ -39,9 +42,10 @@ export function addRevocations(token: Command): void {
 async function revoke(token: string | undefined, options: RevokeOptions): Promise<void> {
   const { subject, reason } = options;
   const what = { ...named(token, subject), ...(reason !== undefined && { reason }) };
-  const revoked = await callOk(await resolveTarget(options, "admin"), ({ admin }) =>
-    admin.revocations.$post({ header: {}, json: what }),
-  );
+  const target = await resolveTarget(options, "admin");
+  if (subject !== undefined)
+    await guard(await subjectLosses(target, subject), options, "To revoke one token, give that token or its id");
+  const revoked = await callOk(target, ({ admin }) => admin.revocations.$post({ header: {}, json: what }));
   const whose =
     revoked.subject === undefined ? `token ${revoked.token_id}` : `all tokens of ${revoked.subject} until now`;
   const effect = revoked.may_route_until
@@ -51,19 +55,57 @@ async function revoke(token: string | undefined, options: RevokeOptions): Promis
   print(options.json, revoked, () => (isWhole(token) ? sentence : `${sentence}\n${UNCHECKED}`));
 }
 
+/** A subject may stand for more than a person. `mpreg token` gives an agent's token the id of its cluster. */
+async function subjectLosses(target: Target, typed: string): Promise<string[]> {
+  const subject = comparedName(typed);
+  const isNamed = (name: string | undefined): boolean => name !== undefined && comparedName(name) === subject;
+  if (subject.startsWith("binding:"))
+    return [
+      `every Worker with the binding ${subject} would lose its services and keys, until you run mpreg token unrevoke --subject ${quoted(subject)}`,
+    ];
+  const cluster = await lookUp(target, ({ api }) => api.clusters[":id"].$get({ param: { id: segment(subject) } }));
+  return [
+    ...(isNamed(claimsOf(target.token ?? "")?.sub)
+      ? ["the token with which you run this command would be revoked too"]
+      : []),
+    ...(isNamed(process.env.USER)
+      ? [`every token that you have issued without --subject would be revoked, also those that programs use`]
+      : []),
+    ...(cluster?.ttl_ms
+      ? [`the agent of the cluster ${subject} probably has such a token. That cluster would then lose its clients`]
+      : []),
+  ];
+}
+
 async function unrevoke(id: string | undefined, options: RevokeOptions): Promise<void> {
   const { token_id, subject } = named(id, options.subject);
   const param = {
     kind: subject === undefined ? "tokens" : "subjects",
     id: segment(storedName(subject ?? token_id ?? "")),
   } as const;
-  await callOk(await resolveTarget(options, "admin"), ({ admin }) =>
-    admin.revocations[":kind"][":id"].$delete({ param, header: {} }),
-  );
+  const target = await resolveTarget(options, "admin");
+  await callOk(target, ({ admin }) => admin.revocations[":kind"][":id"].$delete({ param, header: {} }));
   print(
     options.json,
     { path: `${param.kind}/${param.id}` },
     () => "revocation removed: the tokens are valid again until they expire",
+  );
+  if (subject === undefined) await warnOfRevokedSubjects(target, claimsOf(id?.trim() ?? ""));
+}
+
+/** `claims` is null if the user has given only the token's id, which does not reveal its subject. */
+async function warnOfRevokedSubjects(target: Target, claims: JWTPayload | null): Promise<void> {
+  const page = await lookUp(target, ({ admin }) => admin.revocations.$get({ query: { limit: PAGE } }));
+  const subjects = (page?.revocations ?? []).flatMap(({ subject, issued_before_at: until, revoked_at }) => {
+    const isCovered =
+      comparedName(claims?.sub ?? "") === comparedName(subject ?? "") &&
+      (claims?.iat ?? 0) * 1_000 <= Date.parse(until ?? revoked_at);
+    return subject !== undefined && (claims === null || isCovered) ? subject : [];
+  });
+  if (subjects.length === 0) return;
+  const names = firstOf(subjects, MOST_NAMED, "").join(", ");
+  progress(
+    `warning: the token stays revoked ${claims ? "because" : "if"} its subject is ${subjects.length > 1 ? "among " : ""}${names}. Undo that with --subject`,
   );
 }
 

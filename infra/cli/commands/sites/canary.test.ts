@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { testEdge } from "../edge.test-helper.ts";
+import { runGuarded } from "../guarded.test-helper.ts";
 import { parseSteps } from "./canary.ts";
 
 const edge = testEdge();
@@ -26,4 +27,19 @@ test.each([
   edge.says = () => [200, { ...run, state: "stopped", compared: { old: counts, new: counts }, stop_effect }];
   const { out } = await edge.run("canary", "stop", "web");
   expect([out.includes("no clients"), process.exitCode ?? 0]).toEqual([isClaimed, code]);
+});
+
+test.each([
+  ["stopped", "2.1.0", "passing", "a would get clients of web with version 2.1.0, which a canary has stopped"],
+  ["stopped", "1.5.0", "passing", "a would get clients of web with version 1.5.0, which a canary has stopped"],
+  ["promoted", "1.0.0", "passing", "a would get clients of web with version 1.0.0, instead of the promoted ^2"],
+  ["stopped", "1.0.0", "passing", ""],
+  ["stopped", "2.1.0", "draining", ""],
+  ["promoted", "2.1.0", "passing", ""],
+])("canary clear is guarded if a withheld version would get clients: %s, %s, %s", async (run, version, state, loss) => {
+  const canaries = [{ state: run, version: "^2", barred_versions: ["1.5.0"] }];
+  const clusters = [{ cluster_id: "a", state, services: [{ name: "web", version }] }];
+  edge.says = () => [200, { canaries, clusters, namespace: "default", summary: "" }];
+  const { hasWritten, messages } = await runGuarded(edge, "canary", "clear", "web");
+  expect([hasWritten, messages.split("\n")[0]]).toEqual([loss === "", loss && `warning: ${loss}`]);
 });

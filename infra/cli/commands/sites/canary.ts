@@ -1,16 +1,20 @@
 /** `mpreg canary`: moves a service's clients to a new version, and shows how that version compares with the old one. */
 import type { Command } from "commander";
 import type { Canary } from "../../../../client/sites.ts";
+import { hasVersion } from "../../../../hub-core/base/input/version-range.ts";
+import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import { call, callOk, isTransient, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { namespaceFilter, namespaceOption } from "../../namespace-option.ts";
 import { print } from "../../output.ts";
 import { durationMs, spoken } from "../../parse-time.ts";
 import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
+import { lookUp } from "../look-up.ts";
 
-interface CanaryOptions extends TargetOptions {
+interface CanaryOptions extends TargetOptions, Consent {
   readonly namespace?: string;
 }
 
@@ -101,10 +105,32 @@ async function stop(service: string, options: CanaryOptions & { readonly to?: st
 
 async function clear(service: string, options: CanaryOptions): Promise<void> {
   const query = { namespace: options.namespace };
-  const cleared = await callOk(await resolveTarget(options, "operator"), ({ api }) =>
+  const target = await resolveTarget(options, "operator");
+  const losses = await returningVersions(target, options.namespace ?? DEFAULT_NAMESPACE, service);
+  await guard(losses, options, "Update or remove those clusters first");
+  const cleared = await callOk(target, ({ api }) =>
     api.canaries[":service"].$delete({ header: {}, param: { service }, query }),
   );
   print(options.json, cleared, () => headline(cleared));
+}
+
+/** Lists the clusters from which only the ended canary keeps clients away. */
+async function returningVersions(target: Target, namespace: string, service: string): Promise<string[]> {
+  const [listed, page] = await Promise.all([
+    lookUp(target, ({ api }) => api.canaries.$get({ query: { namespace, service } })),
+    lookUp(target, ({ api }) => api.clusters.$get({ query: { namespace, service, limit: "1000" } })),
+  ]);
+  const [canary] = listed?.canaries ?? [];
+  if (canary?.state !== "stopped" && canary?.state !== "promoted") return [];
+  return (page?.clusters ?? []).flatMap(({ cluster_id, state, services }) => {
+    if (state !== "passing" && state !== "warning") return [];
+    const version = services.find(({ name }) => name === service)?.version ?? null;
+    const isBarred = canary.barred_versions.some((each) => hasVersion(each, version));
+    const isStopped = isBarred || (canary.state === "stopped" && hasVersion(canary.version, version));
+    if (!isStopped && (canary.state === "stopped" || hasVersion(canary.version, version))) return [];
+    const verdict = isStopped ? "which a canary has stopped" : `instead of the promoted ${canary.version}`;
+    return `${cluster_id} would get clients of ${service} with ${version === null ? "no version" : `version ${version}`}, ${verdict}`;
+  });
 }
 
 /** Accepts `5,25,100`, `5% 25% 100%` and `0,5; 10; 100`. A comma is a decimal mark only next to semicolons. */

@@ -1,16 +1,19 @@
 /** `mpreg dns`: shows the public records that the hubs keep, and lets a person take over. */
 import type { Command } from "commander";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
-import type { DnsAddress, DnsHost } from "../../../../hub-core/sites/dns/answers.ts";
+import { hostName } from "../../../../hub-core/services/declaration/hosts.ts";
+import type { DnsAddress, DnsHost, ShownRecord } from "../../../../hub-core/sites/dns/answers.ts";
 import { hostFacts, recordsText, UNSHARED } from "../../../../hub-core/sites/dns/text.ts";
 import { callOk } from "../../../base/api.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { namespaceFilter, namespaceOption } from "../../namespace-option.ts";
 import { print, progress } from "../../output.ts";
 import { type Column, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
+import { lookUp } from "../look-up.ts";
 
-interface DnsOptions extends TargetOptions {
+interface DnsOptions extends TargetOptions, Consent {
   readonly namespace?: string;
 }
 
@@ -55,9 +58,33 @@ async function list(options: DnsOptions): Promise<void> {
 async function switchTo(action: keyof typeof SWITCHES, host: string | undefined, options: DnsOptions): Promise<void> {
   const json = { namespace: options.namespace, host };
   const target = await resolveTarget(options, "operator");
+  const query = { namespace: options.namespace ?? DEFAULT_NAMESPACE };
+  const before = await lookUp(target, ({ api }) => api["dns-records"].$get({ query }));
+  const meant = (before?.hosts ?? []).filter((each) => host === undefined || each.host === hostName(host));
+  await guard(meant.flatMap(action === "pause" ? frozenRecords : replacedRecords), options);
   const listed = await callOk(target, ({ api }) => api["dns-records"][action].$post({ header: {}, json }));
   print(options.json, listed, () => listed.hosts.map((each) => `${each.host}: ${SWITCHES[action].result}`).join("\n"));
   if (listed.hosts.some(({ detail }) => detail === UNSHARED)) progress(`warning: ${UNSHARED}`);
+}
+
+/** A pause in the middle of a failover keeps the visitors at the server that has failed. */
+function frozenRecords(shown: DnsHost): string[] {
+  const isOut = ({ value }: ShownRecord): boolean =>
+    shown.addresses.some((each) => each.value === value && (each.state === "down" || each.state === "drained"));
+  const stuck = shown.state === "paused" ? [] : unwanted(shown).filter(isOut);
+  return stuck.length > 0 ? [`${shown.host} would keep ${recordsText(stuck)}, whose server is out of service`] : [];
+}
+
+function replacedRecords(shown: DnsHost): string[] {
+  const isKnown = ({ value }: ShownRecord): boolean => shown.addresses.some((each) => each.value === value);
+  const edited = shown.state === "paused" ? unwanted(shown).filter((record) => !isKnown(record)) : [];
+  if (edited.length === 0) return [];
+  return [`${shown.host} would lose ${recordsText(edited)}, because the hubs publish ${recordsText(shown.wanted)}`];
+}
+
+/** The hubs never publish an empty set of records. */
+function unwanted({ published, wanted }: DnsHost): ShownRecord[] {
+  return wanted.length === 0 ? [] : published.filter(({ value }) => !wanted.some((each) => each.value === value));
 }
 
 function hostText(shown: DnsHost): string {

@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { testEdge } from "../edge.test-helper.ts";
+import { runGuarded } from "../guarded.test-helper.ts";
 
 const edge = testEdge();
 
@@ -10,4 +11,15 @@ test("maintenance off warns of a service whose clusters are all still drained", 
   const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   expect((await edge.run("maintenance", "off", "shop.example")).error).toBeNull();
   expect(stderr.mock.calls.join()).toContain("no cluster serves web");
+});
+
+test.each([
+  [["www.shop.example", "api.shop.example"], undefined, false],
+  [["www.shop.example", "api.shop.example"], "2026", true],
+  [["www.shop.example", "shop.example"], undefined, true],
+])("maintenance on is guarded if it closes other hosts: %j, since %s", async (hosts, maintenance_since, goesOn) => {
+  const site = { namespace: "default", hosts, service: "web", paths: [], maintenance_since };
+  edge.says = () => [200, { sites: [site], hosts, spread_ms: 0 }];
+  const { hasWritten, messages } = await runGuarded(edge, "maintenance", "on", "www.shop.example");
+  expect([hasWritten, messages.includes("api.shop.example would get 503 too")]).toEqual([goesOn, !goesOn]);
 });

@@ -5,6 +5,7 @@ import type { SiteList } from "../../../../hub-core/apply/answers.ts";
 import { hostName, sitesByHost } from "../../../../hub-core/services/declaration/hosts.ts";
 import { servicesOf } from "../../../../hub-core/services/declaration/service-hosts.ts";
 import { callOk, segment, type Target } from "../../../base/api.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 
@@ -21,13 +22,14 @@ export function maintenanceCommand(command: Command): Command {
   return command;
 }
 
-async function turn(on: boolean, typed: string, options: TargetOptions): Promise<void> {
+async function turn(on: boolean, typed: string, options: TargetOptions & Consent): Promise<void> {
   const target = await resolveTarget(options, "operator");
   const hasScheme = typed.includes("://");
   const url = URL.parse(hasScheme ? typed : `https://${typed}`);
   const host = hostName(url?.host ?? typed);
   const { sites } = await listed(target);
   const site = sitesByHost(sites).find(host);
+  if (on && site && !site.maintenance_since) await guard(otherHosts(site.hosts, host), options);
   if (!on && site?.maintenance_since) await recheck(target, site);
   const json = { namespace: (site ?? sites[0])?.namespace, host, on };
   const answer = await callOk(target, ({ api }) => api.sites.maintenance.$post({ header: {}, json }));
@@ -45,6 +47,15 @@ async function turn(on: boolean, typed: string, options: TargetOptions): Promise
       ? `maintenance is on for ${hosts}\nThis link lets your team through:\n${link}`
       : `maintenance is off for ${hosts}`,
   );
+}
+
+/** A user who names a host also means that host with or without `www.`. */
+function otherHosts(hosts: readonly string[], named: string): string[] {
+  const bare = (host: string): string => host.replace(/^www\./, "");
+  const others = hosts.filter((host) => bare(host) !== bare(named));
+  return others.length > 0
+    ? [`the visitors of ${others.join(", ")} would get 503 too, because it is the same site`]
+    : [];
 }
 
 /** The last check may have met the stopped application, and would open an incident as soon as the site opens. */

@@ -6,11 +6,12 @@ import type {
   Delivery,
   ListedReceiver,
   NotificationList,
+  NotificationTest,
 } from "../../../../hub-core/services/notifications/answers.ts";
-import { callOk } from "../../../base/api.ts";
-import { EXIT, usageError } from "../../../base/errors.ts";
+import { callOk, type Target } from "../../../base/api.ts";
+import { CommandError, EXIT } from "../../../base/errors.ts";
 import { namespaceFilter } from "../../namespace-option.ts";
-import { print } from "../../output.ts";
+import { print, progress } from "../../output.ts";
 import { type Column, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { receiversAt, warnOfMissingReceivers } from "./missing-receivers.ts";
@@ -20,6 +21,8 @@ interface NotificationOptions extends TargetOptions {
 }
 
 const SHOWN_DELIVERIES = 20;
+/** Each test keeps a request open until its receivers have answered. */
+const TESTED_AT_ONCE = 8;
 
 export function notificationsCommand(notifications: Command): Command {
   withTarget(notifications.command("list", { isDefault: true }).addOption(namespaceFilter()))
@@ -28,9 +31,7 @@ export function notificationsCommand(notifications: Command): Command {
   withTarget(
     notifications
       .command("test")
-      .addOption(
-        namespaceFilter("the namespace (default: the only one with receivers, or else the one named default)"),
-      ),
+      .addOption(namespaceFilter("only this namespace (default: every namespace with receivers)")),
   )
     .description("Send a test message, and exit with 1 unless it is delivered.")
     .argument("[receiver]", "name of the receiver (default: all)")
@@ -48,22 +49,61 @@ async function list(options: NotificationOptions): Promise<void> {
 async function sendTest(name: string | undefined, options: NotificationOptions): Promise<void> {
   const target = await resolveTarget(options, "operator");
   const listed = await receiversAt(target);
-  const json = { namespace: options.namespace ?? namespaceToTest(listed?.receivers ?? [], name), name };
+  const namespaces = options.namespace === undefined ? namespacesToTest(listed, name) : [options.namespace];
   warnOfMissingReceivers(listed);
-  const tested = await callOk(target, ({ api }) => api.notifications.test.$post({ header: {}, json }), {
-    timeoutMs: APPLY_WITHIN_MS,
-  });
-  if (tested.deliveries.some(({ state }) => state !== "delivered")) process.exitCode = EXIT.failed;
-  print(options.json, tested, () => tested.deliveries.map((each) => `${each.receiver}: ${resultOf(each)}`).join("\n"));
+  const isSeveral = namespaces.length > 1;
+  if (isSeveral) progress(`testing the namespaces ${namespaces.join(", ")}`);
+  const tests = isSeveral ? await testAll(target, namespaces, name) : [await testIn(target, namespaces[0], name)];
+  const deliveries = tests.flatMap((each) => each.deliveries);
+  if (tests.length < namespaces.length || deliveries.some(({ state }) => state !== "delivered"))
+    process.exitCode = EXIT.failed;
+  const label = ({ receiver, namespace }: Delivery): string =>
+    isSeveral && namespace !== DEFAULT_NAMESPACE ? `${receiver} in ${namespace}` : receiver;
+  print(options.json, { ...tests[0], deliveries }, () =>
+    deliveries.map((each) => `${label(each)}: ${resultOf(each)}`).join("\n"),
+  );
 }
 
-/** A test can page people, so it never goes to several namespaces. */
-function namespaceToTest(receivers: readonly ListedReceiver[], name: string | undefined): string | undefined {
-  const named = receivers.filter((each) => each.name === name);
-  const namespaces = [...new Set((named.length > 0 ? named : receivers).map(({ namespace }) => namespace))];
-  if (receivers.some(({ namespace }) => namespace === DEFAULT_NAMESPACE)) return undefined;
-  if (namespaces.length <= 1) return namespaces[0];
-  throw usageError(`the namespaces ${namespaces.join(", ")} have receivers: choose one with --namespace`);
+/** Returns at least one namespace. If it lacks the receiver, the hub's refusal says how to add one. */
+function namespacesToTest(listed: NotificationList | null, name: string | undefined): string[] {
+  if (listed === null) {
+    progress("warning: the receivers could not be listed, so only the namespace default is tested");
+    return [DEFAULT_NAMESPACE];
+  }
+  const namespacesOf = (receivers: readonly ListedReceiver[]): string[] => [
+    ...new Set(receivers.map(({ namespace }) => namespace)),
+  ];
+  const meant = namespacesOf(listed.receivers.filter((each) => each.name === (name ?? each.name)));
+  // `event_id` in the JSON is that of the first test, which scripts expect to be the one in default.
+  if (meant.length > 0) return meant.sort((a, b) => Number(b === DEFAULT_NAMESPACE) - Number(a === DEFAULT_NAMESPACE));
+  const [first = listed.namespaces_without_receivers?.[0] ?? DEFAULT_NAMESPACE, second] = namespacesOf(
+    listed.receivers,
+  );
+  if (second === undefined) return [first];
+  const known = listed.receivers.map((each) => `${each.name} in ${each.namespace}`).join(", ");
+  const detail = `no namespace has a receiver ${name}. The receivers are ${known}`;
+  throw new CommandError(detail, EXIT.failed, { status: 404, code: "receiver_unknown", detail });
+}
+
+/** Leaves out the namespaces whose test is refused, so that one refusal does not hide the other results. */
+async function testAll(target: Target, namespaces: readonly string[], name?: string): Promise<NotificationTest[]> {
+  const tests: NotificationTest[] = [];
+  for (let from = 0; from < namespaces.length; from += TESTED_AT_ONCE) {
+    const batch = namespaces.slice(from, from + TESTED_AT_ONCE).map((namespace) =>
+      testIn(target, namespace, name).catch((error: unknown) => {
+        if (!(error instanceof CommandError)) throw error;
+        progress(`the test of the namespace ${namespace} has failed: ${error.message}`);
+        return [];
+      }),
+    );
+    tests.push(...(await Promise.all(batch)).flat());
+  }
+  return tests;
+}
+
+function testIn(target: Target, namespace: string | undefined, name: string | undefined): Promise<NotificationTest> {
+  const input = { header: {}, json: { namespace, name } };
+  return callOk(target, ({ api }) => api.notifications.test.$post(input), { timeoutMs: APPLY_WITHIN_MS });
 }
 
 function resultOf({ state, detail }: Delivery): string {

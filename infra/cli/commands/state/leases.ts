@@ -6,18 +6,22 @@ import type { EdgeApi } from "../../../../client/typed.ts";
 import type { Problem } from "../../../../hub-core/base/problem.ts";
 import { allPages, callOk, type InputOf, nullOn, segment, type Target } from "../../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { print } from "../../output.ts";
 import { durationMs, spoken } from "../../parse-time.ts";
-import { properties, table } from "../../table.ts";
+import { firstOf, properties, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { scopeOf } from "../values.ts";
+import { LOCK_IS_LOST } from "./key-guards.ts";
 import { readScopes, regionalScopes, scopeOption, unavailableLine } from "./scopes.ts";
 
-interface LeaseOptions extends TargetOptions {
+interface LeaseOptions extends TargetOptions, Consent {
   readonly scope?: string;
 }
 
 type Input = InputOf<EdgeApi["api"]["leases"][":id"]["$put"]>;
+
+const MOST_NAMED = 20;
 
 export function leasesCommand(leases: Command): Command {
   const verb = (name: string, description: string): Command =>
@@ -81,6 +85,8 @@ async function renew(id: string, options: LeaseOptions): Promise<void> {
 async function revoke(id: string, options: LeaseOptions): Promise<void> {
   const target = await resolveTarget(options, "operator");
   const { lease, input } = await find(target, id, options);
+  const keys = firstOf(lease.keys, MOST_NAMED, "").join(", ");
+  await guard(keys ? [`${keys} would be deleted with the lease. ${LOCK_IS_LOST}`] : [], options);
   await callOk(target, ({ api }) => api.leases[":id"].$delete(input));
   print(
     options.json,

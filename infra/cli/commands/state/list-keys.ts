@@ -8,6 +8,7 @@ import { print } from "../../output.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions } from "../../target.ts";
 import { scopeOf, shortValue } from "../values.ts";
+import { warnIfOutside } from "./key-hints.ts";
 import { readScopes, regionalScopes, scopeName, unavailableLine } from "./scopes.ts";
 
 interface ListOptions extends TargetOptions {
@@ -45,6 +46,7 @@ export async function listKeys(prefix: string | undefined, options: ListOptions)
     const pages = [first, ...answers];
     return [keyTable(pages, prefix), ...pages.flatMap(moreLine), ...unavailable.map(unavailableLine)].join("\n");
   });
+  if (prefix?.includes("/") && [first, ...answers].every(({ keys }) => keys.length === 0)) await warnIfOutside(prefix);
 }
 
 async function otherScopes(target: Target, { scope, cursor, consistency }: ListOptions): Promise<string[]> {

@@ -2,6 +2,7 @@
 import { constants, hostname } from "node:os";
 import type { Command } from "commander";
 import { connect, type Held, LockError } from "../../../../client/index.ts";
+import { pause } from "../../../../lib/waits.ts";
 import { checkKey, commandError, type Target } from "../../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
 import { Job } from "../../../base/job.ts";
@@ -20,6 +21,7 @@ interface LockFlags extends TargetOptions {
   readonly edges?: readonly string[];
   readonly ttl: string;
   readonly timeout?: string;
+  readonly hold?: string;
 }
 
 /** Events without `text` are printed only as JSON, so that a cron job that succeeds sends no mail. */
@@ -38,6 +40,7 @@ export function lockCommand(command: Command): Command {
     .argument("<command...>", "the program and its arguments, run with MPREG_FENCING_TOKEN set")
     .option("--ttl <time>", "how long the lock outlives a holder that has died", "30s")
     .option("--timeout <time>", "how long to wait for the lock, or 0 to try once (default: no limit)")
+    .option("--hold <time>", "keep the lock at least this long, so that later machines skip a short cron job")
     .option("--edges <urls>", "edges to fail over between, separated by commas, the preferred first", separateNames)
     .addOption(scopeOption("global"))
     .action(runLocked);
@@ -50,6 +53,7 @@ async function runLocked(key: string, words: readonly string[], flags: LockFlags
   if (words[0] === "") throw usageError("the command after -- is empty");
   const ttlMs = durationMs(flags.ttl, "--ttl", TTL);
   const timeoutMs = flags.timeout === undefined ? Infinity : durationMs(flags.timeout, "--timeout", { unit: "s" });
+  const holdMs = flags.hold === undefined ? 0 : durationMs(flags.hold, "--hold", { mostMs: TTL.mostMs });
   checkKey(key);
   const named = flags.edges?.map((url) => edgeUrl(url, "--edges")) ?? [];
   const resolve = (): Promise<Target> => resolveTarget({ ...flags, ...(named[0] && { url: named[0] }) }, "operator");
@@ -76,15 +80,22 @@ async function runLocked(key: string, words: readonly string[], flags: LockFlags
   const passOn = (signal: NodeJS.Signals): void =>
     job ? forward(signal) : stop.abort(128 + constants.signals[signal]);
   const kill = (): void => (job ? forward("SIGKILL") : process.exit(stop.signal.reason));
-  onStopSignal(passOn, kill, ["SIGINT", "SIGTERM", "SIGQUIT"]);
+  const interrupted = new AbortController();
+  const interrupt = (signal: NodeJS.Signals): void => {
+    interrupted.abort();
+    passOn(signal);
+  };
+  onStopSignal(interrupt, kill, ["SIGINT", "SIGTERM", "SIGQUIT"]);
   // Daemons reload or reopen their logs on these signals, so they may come any number of times.
   process.on("SIGHUP", passOn).on("SIGUSR1", forward).on("SIGUSR2", forward);
   const work = async ({ fencingToken, fence, lease, signal }: Held): Promise<void> => {
     report("acquired", { fencing_token: fencingToken, lease_id: lease });
     // Ctrl-Z would suspend the renewals but not the job, which is outside the terminal's process group.
     process.on("SIGTSTP", () => undefined);
+    const releaseAt = performance.now() + holdMs;
     job = Job.start(words, { MPREG_FENCING_TOKEN: String(fencingToken), MPREG_FENCE: fence, MPREG_LEASE: lease });
     await supervise(await job, signal, ttlMs, report);
+    if (holdMs > 0) await pause(releaseAt - performance.now(), AbortSignal.any([signal, interrupted.signal]));
   };
   const waiting = (obstacle: Error, isFirst: boolean): void => {
     // A failure of the first attempt suggests a wrong address.

@@ -40,8 +40,8 @@ test("create sends all flags, and prints the state and how to vote", async () =>
   edge.says = () => [202, BALLOT];
   const flags = ["--ballot", "--threshold", "0.75", "--timeout", "60000", "--group", "eu-west", "--if-version", "4"];
   const { out } = await edge.run("proposals", "create", "config/a", '{"n":1}', ...flags);
-  expect(edge.asked[0]).toMatchObject({ method: "POST", url: "/api/consensus/proposals" });
-  expect(edge.asked[0]?.body).toEqual({
+  expect(edge.asked[1]).toMatchObject({ method: "POST", url: "/api/consensus/proposals" });
+  expect(edge.asked[1]?.body).toEqual({
     kind: "ballot",
     key: "config/a",
     value: { n: 1 },
@@ -56,7 +56,7 @@ test("create sends all flags, and prints the state and how to vote", async () =>
 test("a proposal that is rejected at once is no success", async () => {
   edge.says = () => [201, { ...BALLOT, kind: "write", state: "rejected", reason: "version_mismatch" }];
   const { out } = await edge.run("proposals", "create", "k", "word", "--if-absent");
-  expect(edge.asked[0]?.body).toEqual({ kind: "write", key: "k", value: "word", expect: { version: 0 } });
+  expect(edge.asked[1]?.body).toEqual({ kind: "write", key: "k", value: "word", expect: { version: 0 } });
   expect(out).toBe("ballot-1 in global is rejected: version_mismatch\n");
   expect(process.exitCode).toBe(1);
 });

@@ -1,20 +1,25 @@
 /** `mpreg proposals`: list, create, vote on and withdraw proposals. */
 import { type Command, Option } from "commander";
 import type { Proposal } from "../../../../client/answers.ts";
+import { scopeOf } from "../../../../client/state.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
 import { callOk, type InputOf, segment } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
 import { quoted } from "../../../base/quoted.ts";
+import type { Consent } from "../../guard.ts";
 import { hubAt } from "../../hubs-named.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../../key-value.ts";
 import { print } from "../../output.ts";
 import { share, wholeNumber } from "../../parse-number.ts";
 import { durationMs } from "../../parse-time.ts";
+import { CONFIG_KEY, lostSettings } from "../../settings.ts";
 import { mpregLine } from "../../shell.ts";
 import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { groupOf, shortValue } from "../values.ts";
+import { guardWrite, type PresentKey, peek } from "./key-guards.ts";
+import { warnIfOutside, warnOfNewKey } from "./key-hints.ts";
 import { idempotency } from "./state.ts";
 
 interface ListOptions extends TargetOptions {
@@ -23,7 +28,7 @@ interface ListOptions extends TargetOptions {
   readonly limit?: string;
 }
 
-interface CreateOptions extends TargetOptions, ValueOptions {
+interface CreateOptions extends TargetOptions, ValueOptions, Consent {
   readonly ballot?: boolean;
   readonly group?: string;
   readonly threshold?: string;
@@ -107,6 +112,10 @@ async function create(key: string, typed: string | undefined, options: CreateOpt
   const target = await resolveTarget(options, "operator");
   const body = options.group === undefined ? given : { ...given, group: await groupOf(target, options.group) };
   const input = { header: idempotency(options.idempotencyKey), json: body };
+  const scope = scopeOf({ scope: body.group });
+  const isOutside = await warnIfOutside(key);
+  const shown = await peek(target, key, scope);
+  await guardWrite(shown, body.value, options, shown ? lossesBesides(shown, body.value, options) : []);
   const proposal = await callOk(target, ({ api }) => api.consensus.proposals.$post(input), UNTIL_DECIDED);
   print(options.json, proposal, () => {
     if (proposal.state === "rejected" || proposal.state === "expired") return outcome(proposal);
@@ -116,6 +125,13 @@ async function create(key: string, typed: string | undefined, options: CreateOpt
     return [...lines, `vote on it: ${line}`].join("\n");
   });
   if (proposal.state === "rejected" || proposal.state === "expired") process.exitCode = EXIT.failed;
+  else if (!shown && !isOutside && !key.startsWith("mpreg/")) await warnOfNewKey(target, key, body.value, { scope });
+}
+
+function lossesBesides({ key, type, value }: PresentKey, next: unknown, { ifAbsent }: CreateOptions): string[] {
+  if (type !== undefined) return [`${key} is an eventual key (${type}), which a strong key would hide from readers`];
+  const lost = key === CONFIG_KEY && !ifAbsent ? lostSettings(value, next) : [];
+  return lost.length > 0 ? [`${key} would lose ${lost.join(", ")}. mpreg config set changes a single setting`] : [];
 }
 
 async function vote(id: string, typed: string, options: VoteOptions): Promise<void> {

@@ -1,7 +1,8 @@
 import { expect, test, vi } from "vitest";
-import { testEdge } from "../edge.test-helper.ts";
+import { type Asked, testEdge } from "../edge.test-helper.ts";
 
 const edge = testEdge();
+const lastWrite = (): Asked | undefined => edge.asked.findLast(({ method }) => method !== "GET");
 const KEY = { key: "a/b", value: { n: 1 }, version: 3, revision: 9, group: "global", consistency: "linearizable" };
 
 test.each(["a/b", "caf\u00e9 50%?#", "a/../b", "a//b/", "a/index", "$&/:key", "a%2Fb"])(
@@ -18,7 +19,7 @@ test("`state put` sends its flags and prints the result", async () => {
   const args = ["--scope", "us-east", "--if-absent", "--lease", "L1", "--fence", "l/a@7", "--idempotency-key", "once"];
   const { out } = await edge.run("state", "put", "a/b", '{"n":1}', ...args);
   expect(out).toBe('created: a/b (version 3, revision 9, global, linearizable)\nvalue: {"n":1}\n');
-  const [asked] = edge.asked;
+  const asked = lastWrite();
   expect(asked).toMatchObject({ method: "PUT", body: { n: 1 } });
   expect(asked?.url).toBe("/api/state/a/b?consistency=strong&scope=region%3Aus-east&lease=L1&fence=l%2Fa%407");
   expect(asked?.headers).toMatchObject({ "if-none-match": "*", "idempotency-key": "once", authorization: "Bearer t" });
@@ -27,7 +28,7 @@ test("`state put` sends its flags and prints the result", async () => {
 test("delete takes a version; get prints the value, or all side by side", async () => {
   edge.says = () => [200, KEY];
   await edge.run("state", "delete", "k", "--if-version", "3");
-  expect(edge.asked[0]).toMatchObject({ method: "DELETE", headers: { "if-match": '"3"' } });
+  expect(lastWrite()).toMatchObject({ method: "DELETE", headers: { "if-match": '"3"' } });
   const read = await edge.run("state", "get", "a/b");
   expect(read.out).toBe('a/b (version 3, revision 9, global, linearizable)\n{\n  "n": 1\n}\n');
   edge.says = () => [200, { key: "k", type: "mv", value: 1, siblings: [1, 2], version: "x", consistency: "eventual" }];
@@ -100,9 +101,9 @@ test("a plain value replaces an eventual key; a scope is found in any letter cas
       ? [200, { hubs: [{ hub_id: "h", region: "eu-west" }] }]
       : [201, { ...KEY, keys: [], next_cursor: null }];
   await edge.run("state", "put", "color", "blue", "--consistency", "Eventual");
-  expect(edge.asked[0]?.body).toEqual({ type: "lww", op: "set", value: "blue" });
+  expect(lastWrite()?.body).toEqual({ type: "lww", op: "set", value: "blue" });
   await edge.run("state", "put", "k", "1", "--scope", "EU_West");
-  expect(edge.asked.at(-1)?.url).toContain("scope=region%3Aeu-west");
+  expect(lastWrite()?.url).toContain("scope=region%3Aeu-west");
   await edge.run("state", "list", "--scope", "Global");
   expect(edge.asked.at(-1)?.url).toContain("scope=global");
 });

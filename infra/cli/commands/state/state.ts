@@ -4,15 +4,18 @@ import { type Command, Option } from "commander";
 import type { Key } from "../../../../client/answers.ts";
 import { type KeyMethods, keyMethods, type PutOptions } from "../../../../client/state.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
-import { call, callOk, checkKey, isTransient, problemError, type Target } from "../../../base/api.ts";
+import { call, checkKey, problemError, problemIn, type Target } from "../../../base/api.ts";
 import { CommandError, usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
 import { warnIfPartial } from "../../catalog.ts";
+import type { Consent } from "../../guard.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../../key-value.ts";
 import { print, progress } from "../../output.ts";
 import { wholeNumber } from "../../parse-number.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { scopeOf } from "../values.ts";
+import { guardDeletion, guardWrite, peek } from "./key-guards.ts";
+import { absenceHint, warnIfOutside, warnOfNewKey } from "./key-hints.ts";
 import { listKeys } from "./list-keys.ts";
 import { scopeOption } from "./scopes.ts";
 import { type WatchOptions, watchKeys } from "./watch-keys.ts";
@@ -22,7 +25,7 @@ interface ReadOptions extends TargetOptions {
   readonly scope?: string;
 }
 
-interface WriteOptions extends TargetOptions, ValueOptions {
+interface WriteOptions extends TargetOptions, ValueOptions, Consent {
   readonly consistency?: "strong" | "eventual";
   readonly scope?: string;
   readonly ifVersion?: string;
@@ -33,7 +36,6 @@ interface WriteOptions extends TargetOptions, ValueOptions {
 }
 
 const TIMEOUT_MS = 30_000;
-const PEEK_TIMEOUT_MS = 2_000;
 
 export function stateCommand(state: Command): Command {
   const part = (name: string, description: string, scopes = "global"): Command =>
@@ -90,7 +92,8 @@ function keysAt(target: Target, answered?: (status: number) => void): KeyMethods
 async function get(key: string, options: ReadOptions): Promise<void> {
   checkKey(key);
   const target = await resolveTarget(options, "viewer");
-  const found = (await keysAt(target).get(key, { ...options, scope: await scopeOf(target, options.scope) })) as Key;
+  const read = { ...options, scope: await scopeOf(target, options.scope) };
+  const found = (await hinted(target, key, read, (keys) => keys.get(key, read))) as Key;
   warnIfPartial([found as object]);
   print(options.json, found, () => {
     const values = found.siblings ?? [found.value];
@@ -101,37 +104,46 @@ async function get(key: string, options: ReadOptions): Promise<void> {
 async function put(key: string, typed: string | undefined, options: WriteOptions): Promise<void> {
   const value = await givenValue(typed, options);
   const { target, ...write } = await writeOf(key, options);
-  const shown = namesKind(options) ? undefined : await peek(target, key, write.scope);
-  if (shown?.consistency === "eventual")
+  const isEventual = options.consistency === "eventual";
+  const isOutside = await warnIfOutside(key);
+  const shown = await peek(target, key, write.scope);
+  if (shown?.consistency === "eventual" && !namesKind(options))
     throw new CommandError(
       `${key} is an eventual key (${shown.type}), which a strong key would hide from readers. Change it with --consistency eventual, reset it with mpreg state delete, or hide it with --consistency strong.`,
     );
+  // Any value with a `type` counts, so that a misspelt operation is refused instead of stored.
+  const isOperation = isEventual && typeof value === "object" && value !== null && "type" in value;
+  const next = isOperation ? (value as { readonly value?: unknown }).value : value;
+  // The hubs refuse an operation of another type, and only a register's operation replaces the whole value.
+  const isRegister = shown?.type === (isOperation ? value.type : "lww") && /^(lww|mv)$/.test(shown?.type ?? "");
+  if (isEventual ? isRegister && next !== undefined : shown?.consistency !== "eventual")
+    await guardWrite(shown, next, options);
   let isNew = false;
   const keys = keysAt(target, (status) => (isNew = status === 201));
-  // Any value with a `type` counts, so that a misspelt operation is refused instead of stored.
-  const isOperation =
-    options.consistency === "eventual" && typeof value === "object" && value !== null && "type" in value;
   const written = (await (isOperation ? keys.apply(key, value as never, write) : keys.put(key, value, write))) as Key;
   print(options.json, written, () => {
     const done = `${isNew ? "created" : "written"}: ${standing(written)}`;
-    return options.consistency === "eventual" ? done : `${done}\nvalue: ${describedValue(written.value ?? value)}`;
+    return isEventual ? done : `${done}\nvalue: ${describedValue(written.value ?? value)}`;
   });
   if ("warning" in written) progress(`warning: ${written.warning}`);
-  if (options.consistency === "eventual" && (await peek(target, key, undefined))?.consistency === "stale")
+  if (isNew && !shown && !isOutside) await warnOfNewKey(target, key, value, write);
+  if (isEventual && shown?.consistency === "stale")
     progress(`warning: The strong key ${key} hides this one from reads without --consistency eventual.`);
 }
 
 async function remove(key: string, options: WriteOptions): Promise<void> {
   const { target, ...write } = await writeOf(key, options);
-  const keys = keysAt(target);
+  if (options.consistency !== "eventual") await guardDeletion(await peek(target, key, write.scope), options);
   // An eventual key belongs to all regions, so a deletion in one region's scope must not reach it.
   const mayBeEventual = !namesKind(options) && (write.scope ?? "global") === "global";
-  const deleted = (await keys.delete(key, write).catch((error: unknown) => {
-    if (!mayBeEventual || !hasCode(error, "key_unknown")) throw error;
-    return keys.delete(key, { ...write, consistency: "eventual" }).catch((second: unknown) => {
-      throw hasCode(second, "key_unknown") ? error : second;
-    });
-  })) as Key;
+  const deleted = (await hinted(target, key, { ...options, ...write }, (keys) =>
+    keys.delete(key, write).catch((error: unknown) => {
+      if (!mayBeEventual || !isAbsent(error)) throw error;
+      return keys.delete(key, { ...write, consistency: "eventual" }).catch((second: unknown) => {
+        throw isAbsent(second) ? error : second;
+      });
+    }),
+  )) as Key;
   warnIfPartial([deleted as object]);
   print(options.json, deleted, () => `deleted: ${standing(deleted)}`);
 }
@@ -141,17 +153,24 @@ function namesKind({ consistency, ifVersion, lease, fence }: WriteOptions): bool
   return (consistency ?? ifVersion ?? lease ?? fence) !== undefined;
 }
 
-function hasCode(error: unknown, code: string): boolean {
-  return error instanceof CommandError && (error.body as { readonly code?: string } | undefined)?.code === code;
+function isAbsent(error: unknown): error is CommandError {
+  return problemIn(error).code === "key_unknown";
 }
 
-/** Returns the key that readers get, without needing a quorum. A failure is left for the write to report. */
-async function peek(target: Target, key: string, scope: PutOptions["scope"]): Promise<Key | undefined> {
-  const keys = keyMethods((made) => callOk(target, made, { timeoutMs: PEEK_TIMEOUT_MS }));
-  return (await keys.get(key, { consistency: "stale", scope }).catch((error: unknown) => {
-    if (isTransient(error))
-      progress(`warning: The hubs cannot tell now whether a strong key ${key} would hide an eventual one.`);
-  })) as Key | undefined;
+/** Adds the key that is probably meant to the message about an absent one. `--json` prints only the edge's answer. */
+async function hinted<T>(
+  target: Target,
+  key: string,
+  place: Parameters<typeof absenceHint>[2] & Pick<TargetOptions, "json">,
+  use: (keys: KeyMethods) => Promise<T>,
+): Promise<T> {
+  try {
+    return await use(keysAt(target));
+  } catch (error) {
+    if (!isAbsent(error) || place.json) throw error;
+    const hint = await absenceHint(target, key, place);
+    throw hint ? new CommandError(`${error.message}\n  ${hint}`, error.exitCode, error.body) : error;
+  }
 }
 
 async function writeOf(key: string, options: WriteOptions): Promise<PutOptions & { readonly target: Target }> {

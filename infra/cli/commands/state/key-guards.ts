@@ -1,0 +1,69 @@
+/** Guards the writes and deletions of keys. */
+import type { Key } from "../../../../client/answers.ts";
+import { keyMethods } from "../../../../client/state.ts";
+import { booleanIn } from "../../../../hub-core/base/input/boolean-text.ts";
+import { plainNumber } from "../../../../hub-core/base/json/exact-json.ts";
+import { typeChange } from "../../../../lib/losses.ts";
+import { callOk, isTransient, type Target } from "../../../base/api.ts";
+import { quoted } from "../../../base/quoted.ts";
+import { type Consent, guard } from "../../guard.ts";
+import { progress } from "../../output.ts";
+import { LOOK_UP_WITHIN_MS } from "../look-up.ts";
+
+/** The key that readers get. The API's description leaves out its lease. */
+export type PresentKey = Key & { readonly lease?: string | null };
+
+interface KeyChange extends Consent {
+  readonly lease?: string | undefined;
+  readonly fence?: string | undefined;
+  readonly ifAbsent?: boolean | undefined;
+}
+
+/** Needs no quorum. Returns undefined if the key is absent or cannot be read, because the write reports any failure. */
+export async function peek(target: Target, key: string, scope: string | undefined): Promise<PresentKey | undefined> {
+  const keys = keyMethods((made) => callOk(target, made, { timeoutMs: LOOK_UP_WITHIN_MS }));
+  return (await keys.get(key, { consistency: "stale", scope }).catch((error: unknown) => {
+    if (isTransient(error)) progress(`warning: The hubs cannot tell now what ${key} holds, so that is not checked.`);
+  })) as PresentKey | undefined;
+}
+
+export async function guardWrite(
+  before: PresentKey | undefined,
+  value: unknown,
+  change: KeyChange,
+  moreLosses: readonly string[] = [],
+): Promise<void> {
+  if (!before) return;
+  const { key, lease } = before;
+  const newType = change.ifAbsent ? null : typeChange(before.value, value);
+  const leavesLease = lease && !change.ifAbsent && change.lease !== lease && !isHolder(before, change);
+  const outcome = change.lease === undefined ? "would never expire" : "would move to another lease";
+  const losses = [
+    ...(newType ? [`${key} ${newType}`] : []),
+    ...(leavesLease ? [`${key} belongs to the lease ${lease}, and ${outcome}. ${LOCK_IS_LOST}`] : []),
+  ];
+  const advice = leavesLease
+    ? `To keep the lease, use state put with --lease ${quoted(lease)}`
+    : typeAdvice(before.value, value);
+  await guard([...losses, ...moreLosses], change, advice);
+}
+
+export async function guardDeletion(before: PresentKey | undefined, change: KeyChange): Promise<void> {
+  if (!before?.lease || isHolder(before, change) || before.lease === process.env.MPREG_LEASE) return;
+  await guard([`${before.key} is in use, because its lease ${before.lease} has not ended. ${LOCK_IS_LOST}`], change);
+}
+
+export const LOCK_IS_LOST = "The holder of a lock would lose it, and another could start before the holder has stopped";
+
+/** A lock's holder names the lock's own key in its fence. */
+function isHolder({ key }: PresentKey, { fence }: KeyChange): boolean {
+  return fence?.replace(/@\d+$/, "") === key;
+}
+
+function typeAdvice(before: unknown, after: unknown): string | undefined {
+  if (typeChange(before, after) === null) return undefined;
+  if (typeof before === "boolean") return `To keep the type, write ${booleanIn(String(after)) ?? "true or false"}`;
+  if (typeof before === "string") return typeof after === "string" ? undefined : "To store a text, add --as-text";
+  const isNumeral = typeof after === "string" && /^-?\d+\.\d+$/.test(after);
+  return isNumeral && typeof plainNumber(before) === "number" ? "To store a number, add --as-json" : undefined;
+}
