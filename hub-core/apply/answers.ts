@@ -51,6 +51,8 @@ export interface Applied {
   /** Null unless this is a dry run that is small enough to simulate. */
   readonly moves: Consequences["moves"] | null;
   readonly unserved: readonly Unserved[];
+  /** The working services without a site that would have no healthy cluster. Only a dry run has it. */
+  readonly stranded?: readonly Omit<Unserved, "hosts">[] | undefined;
   readonly revived: readonly Revived[];
   /** The hosts that have a site now, and would have none. */
   readonly dropped_hosts: readonly string[];

@@ -89,6 +89,8 @@ export interface Plan {
   readonly receipt?: string | undefined;
   readonly changes: readonly Change[];
   readonly risks: readonly Risk[];
+  /** Absent in the plan of an older hub. */
+  readonly otherRisks?: readonly Risk[];
   /** The edge stores nothing unless all of these are allowed. */
   readonly revived: readonly Revived[];
   readonly droppedHosts: readonly string[];
@@ -137,6 +139,7 @@ export function planOf(
     receipt: isCurrent && head ? receiptOf(head, first) : undefined,
     changes: [],
     risks: [],
+    otherRisks: [],
     revived: [],
     droppedHosts: [],
     typos: [],
@@ -186,7 +189,7 @@ export function planOf(
     isRollback: asked.wanted.kind === "rollback",
     decisionOf: (service) => hub.active.decisionOf({ namespace, service }, now),
   });
-  const { risks, revived, droppedHosts, typos, remembered } = judgement;
+  const { risks, otherRisks, revived, droppedHosts, typos, remembered } = judgement;
   const homePages = homePagesOf(wanted, catalog, (service) => judgement.actives.get(service), changed);
   const takeOver = hub.dns.takeOver(present, wanted);
   const marks = saved && !head ? (saved.marks ?? []) : remembered;
@@ -201,6 +204,7 @@ export function planOf(
     receipt: isCurrent ? receiptOf(next) : undefined,
     changes,
     risks,
+    otherRisks,
     revived,
     droppedHosts,
     typos,

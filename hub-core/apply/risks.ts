@@ -46,6 +46,8 @@ export interface Edit {
 
 export interface Judgement {
   readonly risks: Risk[];
+  /** The same for the working services that no site uses. They have no hosts, and are reported, but never refused. */
+  readonly otherRisks: Risk[];
   readonly revived: Revived[];
   readonly droppedHosts: string[];
   readonly typos: Unserved[];
@@ -103,11 +105,19 @@ export function judge(edit: Edit): Judgement {
     const others = fallback.filter((each) => each.service === service && !isRevived(each.cluster_id));
     return doubt ? [{ service, hosts: hostsIn(inflows), ...doubt, fallback: others }] : [];
   });
+  const ofSites = new Set(flows.map(({ to }) => to));
+  const otherRisks = [...now].flatMap(([service, servers]): Risk[] => {
+    if (ofSites.has(service) || !isServed(servers)) return [];
+    const left = after.get(service) ?? [];
+    const doubt = doubtAbout(left, targets.get(service), catalog, changesHost(edit, service));
+    return doubt ? [{ service, hosts: [], ...doubt, ...(left.length === 0 && { reasons: [] }), fallback: [] }] : [];
+  });
   // A site that is down for a moment, as during a failover, still has its visitors.
   const dropped = flows.filter(({ to }) => to === undefined);
   const lifted = [...after.values()].flat().filter(({ id }) => isRevived(id));
   return {
     risks,
+    otherRisks,
     revived,
     droppedHosts: hostsIn(dropped),
     typos: edit.isRollback ? [] : typosIn(edit, dropped),

@@ -21,7 +21,12 @@ const MOST_LISTED = 20;
  * Prints the losses, and throws unless the command may go on. Each loss is one clause, such as "checkout would have no
  * healthy cluster". `advice` is a sentence without its period, and says how to avoid the losses.
  */
-export async function guard(losses: readonly string[], { yes, force }: Consent, advice?: string): Promise<void> {
+export async function guard(
+  losses: readonly string[],
+  { yes, force }: Consent,
+  advice?: string,
+  outcome = "nothing was changed",
+): Promise<void> {
   if (losses.length === 0) return;
   const setting = confirmSetting();
   for (const loss of firstOf(losses, MOST_LISTED, "")) progress(`warning: ${visibleLine(loss)}`);
@@ -29,7 +34,7 @@ export async function guard(losses: readonly string[], { yes, force }: Consent, 
   // A question that nobody sees would stop a script for good.
   const canAsk = process.stdin.isTTY && process.stderr.isTTY && !isInCi();
   if (!canAsk && !setting) return;
-  const refusal = `nothing was changed. ${advice ? `${advice}. ` : ""}To go on in any case, add --yes`;
+  const refusal = `${outcome}. ${advice ? `${advice}. ` : ""}To go on in any case, add --yes`;
   if (canAsk) return confirm("Go on?", "--yes", refusal);
   throw new CommandError(refusal, EXIT.failed, { error: refusal, losses });
 }

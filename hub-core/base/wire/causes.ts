@@ -31,6 +31,11 @@ export const REASONS = {
 export const BY_POSITION = `${REASONS.ejection}#`;
 const DEGRADED = /^check: (HTTP (?!50[24]|5[23]\d)|.*the required text$)|no answer from \S+ within \d/;
 
+/** True if the reason of a critical cluster shows that its application still runs. */
+export function isDegraded(reason: string): boolean {
+  return DEGRADED.test(reason);
+}
+
 type Services = readonly { readonly name: string }[];
 
 /** Encodes a subset of a record's services. Each hex digit has the bits of four of them, lowest first. */
@@ -68,6 +73,6 @@ export function withCausesInText(record: ClusterRecord): ClusterRecord {
     const cause = ENDPOINT_CAUSES.find((each) => reason.startsWith(REASONS[each])) ?? "service";
     return { index, reason, cause, ejected: names ? positionsOf(services, names) : "" };
   });
-  const checkFailure = hasFailed ? (DEGRADED.test(reason) ? "degraded" : "down") : null;
+  const checkFailure = hasFailed ? (isDegraded(reason) ? "degraded" : "down") : null;
   return { ...record, cause, checkFailure, agent: cause === "agent" ? "awaited" : "none", failingEndpoints };
 }

@@ -1,6 +1,6 @@
 /**
  * Finds the recently visited services that have lost their last cluster. A site's visitors then raise an alarm. Those
- * of `mpreg.fetch` cannot, because an edge counts no request for a name that the catalog lacks (INC-20).
+ * of `mpreg.fetch` and `/proxy` cannot, because an edge counts no request for a name that the catalog lacks (INC-20).
  */
 import type { Notice } from "../../base/machine/outbox.ts";
 import { isoTime } from "../../base/time/iso-time.ts";

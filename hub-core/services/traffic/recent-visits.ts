@@ -1,6 +1,6 @@
 /**
- * Knows which services were recently visited through `mpreg.fetch`, at any hub. No declaration says that such a service
- * has visitors. The entries expire by their time alone, so nothing is written without traffic (TRAFFIC-21).
+ * Knows which services were recently used through `mpreg.fetch` or `/proxy`, at any hub. No declaration says that such a
+ * service has visitors. The entries expire by their time alone, so nothing is written without traffic (TRAFFIC-21).
  */
 import { inTurns } from "../../base/in-turns.ts";
 import type { Context } from "../../base/machine/outbox.ts";
@@ -42,25 +42,29 @@ export class RecentVisits {
     return this.#latest;
   }
 
+  /** Counts only the visits of `mpreg.fetch`. */
   has(namespace: string, service: string, now: Millis): boolean {
-    const visit = this.#latest.get(keyOf({ namespace, service }));
+    const visit = this.#latest.get(keyOf({ namespace, service, isOfCallers: false }));
     return visit !== undefined && isRecent(visit, now);
   }
 
+  /** The last request of each recently used service. */
   all(now: Millis): LastVisit[] {
-    return [...this.#latest.values()].filter((visit) => isRecent(visit, now));
+    const recent = [...this.#latest.values()].filter((visit) => isRecent(visit, now)).sort((a, b) => a.at - b.at);
+    return [...new Map(recent.map((visit) => [`${visit.namespace}/${visit.service}`, visit])).values()];
   }
 
   count(rows: readonly TrafficRow[], now: Millis): void {
     const { registry, self } = this.#hub;
     for (const row of rows) {
-      const { namespace, service, cluster, isVisit } = row;
-      if (!isVisit || !isCurrent(row, now)) continue;
+      const { namespace, service, site, cluster, isVisit } = row;
+      if (site !== "" || !isCurrent(row, now)) continue;
       // A row may arrive after its cluster has left.
       if (cluster === "" && clustersServing(registry.catalog, namespace, service).length === 0) continue;
-      const key = keyOf(row);
+      const visit = { namespace, service, at: now, isOfCallers: !isVisit };
+      const key = keyOf(visit);
       const published = this.#published.get(self.hubId)?.get(key);
-      this.#counted.set(key, { namespace, service, at: now });
+      this.#counted.set(key, visit);
       this.#isDue ||= !published || Math.abs(now - published.at) >= RENEW_MS;
     }
   }
@@ -80,7 +84,7 @@ export class RecentVisits {
   tick(ctx: Context): void {
     const { metrics, registry, self, storage } = this.#hub;
     const own = byService([...(this.#published.get(self.hubId)?.values() ?? []), ...this.#counted.values()]);
-    const recent = [...own.values()].filter((visit) => isRecent(visit, ctx.now)).sort((a, b) => b.at - a.at);
+    const recent = [...own.values()].filter((visit) => isRecent(visit, ctx.now)).sort((a, b) => Number(a.isOfCallers) - Number(b.isOfCallers) || b.at - a.at);
     let room = RECORD_BYTES;
     const visits = inTurns([...Map.groupBy(recent, ({ namespace }) => namespace).values()])
       .slice(0, MAX_VISITED)
@@ -106,6 +110,6 @@ function isRecent({ at }: LastVisit, now: Millis): boolean {
   return Math.abs(now - at) < RECENT_MS;
 }
 
-function keyOf({ namespace, service }: Omit<LastVisit, "at">): string {
-  return `${namespace}/${service}`;
+function keyOf({ namespace, service, isOfCallers }: Omit<LastVisit, "at">): string {
+  return `${namespace}/${service}${isOfCallers ? " callers" : ""}`;
 }

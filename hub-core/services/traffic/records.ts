@@ -1,13 +1,14 @@
 /** The record with which a hub tells the others which services its edges have carried visits to. */
 import { id } from "../../base/wire/catalog.ts";
-import { type Decoded, list, struct, uint } from "../../base/wire/codec.ts";
+import { bool, type Decoded, list, struct, uint } from "../../base/wire/codec.ts";
 import { recordKind } from "../../base/wire/record-kind.ts";
 import { USUAL_RULES } from "../record-rules.ts";
 import { VISITS_SINCE } from "../versions.ts";
 
 export const MAX_VISITED = 256;
 
-export const lastVisit = struct({ namespace: id, service: id, at: uint });
+/** `isOfCallers` marks the last request of plain `/proxy`, which has an entry of its own. */
+export const lastVisit = struct({ namespace: id, service: id, at: uint, isOfCallers: bool });
 export type LastVisit = Decoded<typeof lastVisit>;
 
 export const visitsRecord = recordKind({

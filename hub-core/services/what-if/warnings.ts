@@ -8,7 +8,7 @@ import { type Flow, offerKey } from "./flow.ts";
 import { type Policy, serversIn } from "./policy.ts";
 import type { ClientGroup } from "./traffic.ts";
 import type { Change, Load } from "./what-if.ts";
-import { overloadText, percent, serviceName } from "./wording.ts";
+import { noClusterText, overloadText, percent, serviceName } from "./wording.ts";
 
 export const WARNING_CODES = [
   "no_cluster_left",
@@ -51,13 +51,19 @@ function faultsOf(groups: readonly ClientGroup[], side: Side): Warning[] {
   // No fault depends on the clients' place, so one group stands for its service.
   const services = new Map(groups.map((group, i) => [serviceKey(group), [group, i] as const]));
   const ofServices = [...services.values()].flatMap(([group, i]): Warning[] => {
-    if (side.flow.distributions[i]?.shares.length === 0)
-      return [{ code: "no_cluster_left", message: `${serviceName(group)}: no healthy cluster would be left` }];
+    if (side.flow.distributions[i]?.shares.length === 0 || hasOnlyEjected(group, side))
+      return [{ code: "no_cluster_left", message: noClusterText(group) }];
     return side.policy.actives.has(serviceKey(group))
       ? stillActive(group, side)
       : [...splitFaults(group, side), ...smallSides(group, side)];
   });
   return [...ofServices, ...withoutHub(side.view)];
+}
+
+/** Routes still name an ejected cluster, but it fails its visitors. */
+function hasOnlyEjected(group: ClientGroup, { view, policy }: Side): boolean {
+  const healthy = serversIn(view, policy, group).filter(({ isHealthy }) => isHealthy);
+  return healthy.length > 0 && healthy.every(({ isEjected }) => isEjected);
 }
 
 function stillActive(group: ClientGroup, { view, policy }: Side): Warning[] {

@@ -5,6 +5,10 @@ export function serviceName({ namespace, service }: { readonly namespace: string
   return namespace === DEFAULT_NAMESPACE ? service : `${namespace}/${service}`;
 }
 
+export function noClusterText(service: Parameters<typeof serviceName>[0]): string {
+  return `${serviceName(service)}: no healthy cluster would be left`;
+}
+
 export function percent(part: number): string {
   return `${Number((100 * part).toFixed(part < 0.1 ? 2 : 0))} %`;
 }

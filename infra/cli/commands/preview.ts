@@ -13,8 +13,8 @@ export interface PreviewOptions extends TargetOptions, Consent {
   readonly dryRun?: boolean;
 }
 
-/** A drain may be urgent, so it waits only briefly for its preview. */
-const WARNING_WITHIN_MS = 4_000;
+/** A change may be urgent, so its guard waits only briefly for an answer. */
+export const LOOK_UP = { timeoutMs: 4_000 } as const;
 /** The change itself is then refused with a better message. */
 const WRONG_NAMES = ["id_unknown", "not_single_active"];
 /** A simulation of 20,000 clusters takes seconds, and may have to wait for another. */
@@ -55,7 +55,7 @@ export async function guardChange(
 async function warningsAbout(target: Target, change: Supposition): Promise<Consequences["warnings"]> {
   try {
     // An older edge reports no warnings.
-    return (await simulated(target, change, { timeoutMs: WARNING_WITHIN_MS })).warnings ?? [];
+    return (await simulated(target, change, LOOK_UP)).warnings ?? [];
   } catch (error) {
     if (!WRONG_NAMES.includes(problemIn(error).code ?? ""))
       progress("note: the effect of this change could not be predicted");

@@ -21,6 +21,7 @@ export interface Intent extends Pick<PlanRequest, "namespace" | "wanted" | "allo
   readonly force: boolean;
   readonly takeOver?: boolean | undefined;
   readonly visitsHomePages?: boolean;
+  readonly isBrief?: boolean;
 }
 
 /** One of several concurrent applies succeeds, and the others plan again. */
@@ -88,7 +89,9 @@ export function applyHere(c: HubContext, intent: Intent, request: string): Promi
       ([first]) => first ?? [],
     );
     const unserved = isRestore ? [] : [...lost, ...(await withVisitors(c, namespace, typos))];
-    const failing = isRestore ? [] : await trials.failing(newChecks);
+
+    const stranded = dryRun && !isRestore ? await trials.unserved(planned.value.otherRisks ?? []) : null;
+    const failing = isRestore || intent.isBrief ? [] : await trials.failing(newChecks);
     const failed = risks.filter((risk) => broken.some(({ service }) => service === risk.service));
     const revived = [...planned.value.revived, ...failed.flatMap(({ fallback }) => fallback)];
     const unasked = revived.filter(({ allowed }) => !allowed);
@@ -105,6 +108,7 @@ export function applyHere(c: HubContext, intent: Intent, request: string): Promi
       changes,
       moves: null,
       unserved,
+      ...(stranded && { stranded: stranded.map(({ service, reasons }) => ({ service, reasons })) }),
       revived,
       dropped_hosts: planned.value.droppedHosts,
       failing,
@@ -113,7 +117,7 @@ export function applyHere(c: HubContext, intent: Intent, request: string): Promi
       pending: [],
     };
     if (dryRun && isRestore) return unasked.length > 0 ? withheld(unasked, intent) : answered(found);
-    if (dryRun) return answered({ ...found, moves: await movesOf(c, planned.value) });
+    if (dryRun) return answered({ ...found, moves: intent.isBrief ? null : await movesOf(c, planned.value) });
     if (write === null) return answered({ ...found, pending: await pendingAt(c, namespace, version) });
     if (unserved.length > 0 && !force) return unsafe(unserved);
     if (unasked.length > 0) return withheld(unasked, intent);

@@ -4,7 +4,7 @@ import type { Applied, Maintenance } from "../../../hub-core/apply/answers.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { requires } from "../filters/auth/index.ts";
 import { body, idempotencyHeader, jsonOf, problems, sendProblem } from "../filters/http/index.ts";
-import { ask } from "../hub-client/index.ts";
+import { ask, type HubContext } from "../hub-client/index.ts";
 import {
   inOwnNamespace,
   namespaceQuerySchema,
@@ -22,7 +22,6 @@ import {
   exportedSchema,
   maintenanceSchema,
   preferences,
-  receipts,
   rollbackSchema,
   serviceHostsSchema,
   siteListQuerySchema,
@@ -45,7 +44,7 @@ const postRollback = createRoute({
   operationId: "rollBackSites",
   path: "/api/sites/rollback",
   summary: "Apply an earlier version again",
-  request: { headers: idempotencyHeader.extend(receipts), body: body(rollbackSchema) },
+  request: { headers: idempotencyHeader.extend(preferences), body: body(rollbackSchema) },
   responses: { 200: jsonOf<Applied>()(appliedSchema, "What changed, or would change"), ...problems },
 });
 
@@ -98,13 +97,21 @@ const getHosts = createRoute({
   responses: { 200: jsonOf<AnswerTo<"service-hosts">>()(serviceHostsSchema, "The services"), ...problems },
 });
 
+function prefers({ req }: Pick<HubContext, "req">, preference: string): boolean {
+  return (req.header("prefer") ?? "")
+    .toLowerCase()
+    .split(/[\s,;]+/)
+    .includes(preference);
+}
+
 export const siteRoutes = newRoutes()
   .openapi(postApply, async (c) => {
     const { declaration, dry_run: dryRun, force, allow, take_over: takeOver } = c.req.valid("json");
     const reply = await apply(c, {
       namespace: declaration.namespace,
       wanted: { kind: "apply", declaration },
-      visitsHomePages: /\bhome-pages\b/i.test(c.req.header("prefer") ?? ""),
+      visitsHomePages: prefers(c, "home-pages"),
+      isBrief: dryRun && prefers(c, "return=minimal"),
       seen: c.req.header("x-mpreg-seen")?.split(/[ ,]+/),
       dryRun,
       force,
@@ -124,7 +131,8 @@ export const siteRoutes = newRoutes()
     } = inOwnNamespace(c, c.req.valid("json"));
     const seen = c.req.header("x-mpreg-seen")?.split(/[ ,]+/);
     const wanted = { kind: "rollback", version } as const;
-    return sendReply(c, apply(c, { namespace, wanted, seen, dryRun, force, allow, takeOver }));
+    const isBrief = dryRun && prefers(c, "return=minimal");
+    return sendReply(c, apply(c, { namespace, wanted, seen, dryRun, isBrief, force, allow, takeOver }));
   })
   .openapi(postMaintenance, async (c) => {
     const reply = await switchMaintenance(c, inOwnNamespace(c, c.req.valid("json")));

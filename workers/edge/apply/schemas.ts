@@ -33,7 +33,7 @@ const options = {
 };
 const namespace = idSchema.default(DEFAULT_NAMESPACE);
 
-export const receipts = {
+const receipts = {
   "x-mpreg-seen": z.string().max(4_096).optional().openapi({
     description:
       "Your last `receipt` from each federation, with commas, or `none`. An apply that would overwrite later changes is refused. With `always`, that holds without a receipt too",
@@ -43,10 +43,10 @@ export const receipts = {
 /** An older edge ignores a header, but would refuse a field. */
 export const preferences = {
   ...receipts,
-  prefer: z
-    .string()
-    .optional()
-    .openapi({ description: "With `home-pages`, the edge requests the home page from each copy" }),
+  prefer: z.string().optional().openapi({
+    description:
+      "With `home-pages`, an apply requests the home page from each copy. With `return=minimal`, a dry run leaves out `moves` and `failing`",
+  }),
 };
 
 export const applySchema = z.strictObject({ declaration: declarationSchema, ...options }).openapi("ApplySites");
@@ -109,6 +109,10 @@ export const appliedSchema = z
         }),
       )
       .openapi({ description: "The services that would leave a working site without a healthy cluster" }),
+    stranded: z
+      .array(z.object({ service: z.string(), reasons: z.array(z.string()) }))
+      .optional()
+      .openapi({ description: "In a dry run, the working services without a site that would have no healthy cluster" }),
     revived: z
       .array(
         z.object({

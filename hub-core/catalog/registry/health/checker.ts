@@ -86,8 +86,9 @@ export class Checker {
   secondOpinion: SecondOpinion | null = null;
   /** When the latest check that got no response began. */
   unansweredAt: Millis = Number.NEGATIVE_INFINITY;
-  /** When the last check began, or null unless it has passed. */
-  passedAt: Millis | null = null;
+
+  /** When the last check began that has a result. */
+  checkedAt: Millis = Number.NEGATIVE_INFINITY;
   running: RunningCheck | null = null;
   readonly #shared: Checking;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
@@ -107,6 +108,11 @@ export class Checker {
     this.results =
       healthCheck && new CheckResults(shared.registry, { ...record, healthCheck: { ...healthCheck, url } });
     this.probe = healthCheck ? null : new EndpointProbe(record);
+  }
+
+  /** When the last check began, or null unless it has passed. */
+  get passedAt(): Millis | null {
+    return Number.isFinite(this.checkedAt) && !this.results?.lastCheckFailed ? this.checkedAt : null;
   }
 
   get request(): HttpCheck {
@@ -189,7 +195,8 @@ export class Checker {
     if (!results) return this.#probed(outcome, intervalMs, now);
     const before = results.ownVerdict;
     results.checked(outcome, timeoutMs, excused);
-    this.passedAt = results.lastCheckFailed ? null : check.startedAt;
+    this.checkedAt = check.startedAt;
+
     if (results.lastCheckFailed) {
       this.secondOpinion ??= new SecondOpinion(before, now);
       this.secondOpinion.failed(now);

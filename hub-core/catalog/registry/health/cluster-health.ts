@@ -42,6 +42,8 @@ export class CheckResults {
   #successes = 0;
   #slowAnswers = 0;
   #rtt: RoundTrip;
+  /** The fault that the last check has found, even if the state has not changed yet. */
+  lastFault: string | null = null;
 
   constructor(thresholds: Thresholds, record: ClusterRecord) {
     this.#thresholds = thresholds;
@@ -78,6 +80,7 @@ export class CheckResults {
     const { state, detail } = judge(counted, { ...this.#check, timeoutMs });
     const failure = state === "critical" ? failureOf(outcome, this.#check.options) : null;
     const answer: Verdict = { state, reason: REASONS.check + detail, cause: "check", failure };
+    this.lastFault = state === "critical" ? detail : null;
     if (outcome.kind === "answered" && isFromService(outcome)) this.#rtt.sample(outcome.latencyMs);
     if (answer.state === "critical") {
       this.#successes = 0;

@@ -229,9 +229,12 @@ export class OwnedCluster {
   readiness(now: Millis): Readiness {
     const { state, reason } = this.#verdict();
     const passed = this.checkers.flatMap(({ results, passedAt }) => (results ? [passedAt] : []));
-    if (state === "critical") return { fault: reason, age_ms: 0 };
+    const [failed] = this.checkers.flatMap(({ results, checkedAt }) =>
+      results?.lastFault ? [{ failed_check: { reason: results.lastFault, age_ms: now - checkedAt } }] : [],
+    );
+    if (state === "critical") return { fault: reason, age_ms: 0, ...failed };
     if (passed.includes(null) || this.#endpointFaults().size > 0)
-      return { fault: "an endpoint fails its check", age_ms: 0 };
+      return { fault: "an endpoint fails its check", age_ms: 0, ...failed };
     return { fault: null, age_ms: now - Math.min(now, ...(passed as Millis[])) };
   }
 
@@ -613,4 +616,6 @@ export interface Readiness {
   readonly fault: string | null;
   /** Every endpoint has passed a check that began within this time. It is 0 if hubs run no check. */
   readonly age_ms: DurationMs;
+  /** Set if the last check of an endpoint has failed. */
+  readonly failed_check?: { readonly reason: string; readonly age_ms: DurationMs } | undefined;
 }

@@ -17,14 +17,20 @@ interface Obstacle {
   readonly isTimed?: boolean;
 }
 
-/** Returns once the application may be stopped without a visitor noticing. */
-export async function drainAndWait(target: Target, cluster: Cluster, timeoutMs: number): Promise<Cluster> {
+/** Returns once the application may be stopped without a visitor noticing. `mayDrain` runs after the refusals. */
+export async function drainAndWait(
+  target: Target,
+  cluster: Cluster,
+  timeoutMs: number,
+  mayDrain?: () => Promise<void>,
+): Promise<Cluster> {
   const { cluster_id: id, namespace } = cluster;
   const sites = (): Promise<SiteList> => sitesOf(target, namespace);
   const need = needFor(id, await sites());
   if (need) throw new CommandError(`${need}. Nothing was changed. Without --wait, it is drained in any case`);
   if (target.servers)
     await (await import("../../../../addons/servers/commands/project-servers.ts")).refuseClosedMesh(cluster.region);
+  await mayDrain?.();
   const drained = await callOk(target, ({ api }) => api.clusters[":id"].drain.$post(inputOf(id)));
   const [known, unused] = [new Spell(), new Spell()];
   await waitFor(timeoutMs, `${id} stays drained, but may still be in use`, async () => {

@@ -3,15 +3,18 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import type { Cluster } from "../../../../client/answers.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
+import { suppositionOfLoss } from "../../../../lib/losses.ts";
 import { call, callOk, type InputOf, segment, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
 import { allClusters, nameOf, recordOf } from "../../catalog.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
 import { durationMs, FURTHEST_MS, futureTime } from "../../parse-time.ts";
 import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../../target.ts";
 import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
 import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
+import { isInUse, lastCopyLosses } from "./last-copy.ts";
 
 type Write = (cluster: ClusterApi, input: Input) => ReturnType<ClusterApi["drain"]["$post"]>;
 
@@ -60,7 +63,7 @@ export function clustersCommand(clusters: Command): Command {
     .action(list);
   verb("show", "Show one cluster, and why it is in its state.").action(show);
   withDryRun(verb("drain", "Stop sending new clients to a cluster."))
-    .option("--wait", "return when it is safe to stop the application, and refuse to drain a site's last healthy copy")
+    .option("--wait", "return when it is safe to stop the application, and never drain a site's last healthy copy")
     .option("--timeout <time>", "how long --wait waits, not counting drain_time and the TTL of DNS", "5m")
     .action(drain);
   verb("undrain", "Send clients to a drained cluster again.")
@@ -160,17 +163,37 @@ async function undrain(id: string, options: WaitOptions): Promise<void> {
 async function drain(id: string, options: WaitOptions): Promise<void> {
   const target = await resolveTarget(options, options.dryRun ? "viewer" : "operator");
   const cluster = await clusterNamed(target, id, options);
-  const { cluster_id, services } = cluster;
-  const supposed = { drain: [cluster_id], services: services.map(({ name }) => name) };
-  if (options.dryRun) return printDryRun(target, supposed, options);
-  await guardChange(target, supposed, options);
-  if (options.wait) {
-    const idle = await drainAndWait(target, cluster, timeoutOf(options));
-    return print(options.json, idle, () => `${cluster_id} is drained, and it is safe to stop its application`);
-  }
+  const { cluster_id } = cluster;
+  if (options.dryRun) return printDryRun(target, suppositionOfLoss(cluster), options);
+  if (options.wait) return drainToStop(target, cluster, options);
+  if (isInUse(cluster)) await guardLoss(target, cluster, options);
   const input = { param: { id: segment(cluster_id) }, header: {} };
   const drained = await callOk(target, ({ api }) => api.clusters[":id"].drain.$post(input));
   print(options.json, drained, () => clusterSummary(drained));
+}
+
+/** Another cluster may fail during the wait, so the guard is asked again before the application may stop. */
+async function drainToStop(target: Target, cluster: Cluster, options: WaitOptions): Promise<void> {
+  const { cluster_id: id } = cluster;
+  let accepted: readonly string[] = [];
+  const idle = await drainAndWait(target, cluster, timeoutOf(options), async () => {
+    accepted = await guardLoss(target, cluster, options);
+  });
+  const losses = await lastCopyLosses(target, cluster);
+  const further = losses.filter((loss) => !accepted.includes(loss));
+  await guard(further, options, `To serve from it again, run mpreg clusters undrain ${id}`, `${id} stays drained`);
+  print(options.json, idle, () =>
+    losses.length > 0
+      ? `${id} is drained, and no healthy cluster takes its clients. To serve them again, run mpreg clusters undrain ${id}`
+      : `${id} is drained, and it is safe to stop its application, which should first finish its open requests`,
+  );
+}
+
+/** Returns the losses of the services that have no other healthy cluster. */
+async function guardLoss(target: Target, cluster: Cluster, consent: Consent): Promise<readonly string[]> {
+  const losses = await lastCopyLosses(target, cluster);
+  await guardChange(target, suppositionOfLoss(cluster), consent, losses, "Start or repair another copy first");
+  return losses;
 }
 
 async function maintain(id: string, options: TargetOptions & WindowOptions): Promise<void> {
@@ -183,6 +206,7 @@ async function maintain(id: string, options: TargetOptions & WindowOptions): Pro
   const outcome = `It has a window from ${json.starts_at} to ${json.ends_at}.`;
   if (await changesWhileAbsent(id, options, plan, outcome)) return;
   const { target, cluster, input } = await find(id, options);
+  
   const changed = await callOk(target, ({ api }) => plan(api.clusters[":id"], input));
   for (const warning of changed.warnings ?? []) progress(`warning: ${warning}`);
   const former = cluster.maintenance;
@@ -222,9 +246,11 @@ async function check(id: string, options: TargetOptions): Promise<void> {
   if (cluster.state === "critical") process.exitCode = EXIT.failed;
 }
 
-async function remove(id: string, options: TargetOptions): Promise<void> {
+async function remove(id: string, options: TargetOptions & Consent): Promise<void> {
   if (await changesWhileAbsent(id, options, (cluster, input) => cluster.$delete(input))) return;
   const { target, cluster, input } = await find(id, options);
+  // The edge refuses to remove a declared cluster.
+  if (isInUse(cluster) && !cluster.declared) await guardLoss(target, cluster, options);
   await callOk(target, ({ api }) => api.clusters[":id"].$delete(input));
   const { cluster_id } = cluster;
   print(

@@ -12,12 +12,14 @@ import { LAST_TIER } from "../../../../hub-core/base/input/ranking-metadata.ts";
 import { endpointUrlSchema } from "../../../../hub-core/base/input/schemas.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import { isHttp } from "../../../../hub-core/base/network/endpoint-address.ts";
+import { writtenRegistrationSchema } from "../../../../hub-core/catalog/registry/index.ts";
 import { readCheck } from "../../../../hub-core/services/files/check.ts";
 import { agentKeysIn, readRegistration } from "../../../../hub-core/services/files/registration-file.ts";
 import { call, type InputOf, problemError } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { readText } from "../../../base/runtime/files.ts";
+import type { Consent } from "../../guard.ts";
 import { regionAt } from "../../hubs-named.ts";
 import { namespaceOption } from "../../namespace-option.ts";
 import { print, progress } from "../../output.ts";
@@ -29,8 +31,10 @@ import { durationMs } from "../../parse-time.ts";
 import { mpregLine } from "../../shell.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { webAddress } from "../../web-address.ts";
+import { guardReplacement, registeredAs } from "./register-guard.ts";
+import { explainMissingPlace, newServiceNotes, reportFirstCheck } from "./register-notes.ts";
 
-interface RegisterOptions extends TargetOptions {
+interface RegisterOptions extends TargetOptions, Consent {
   readonly file?: string;
   readonly id?: string;
   readonly namespace?: string;
@@ -97,6 +101,11 @@ async function register(options: RegisterOptions): Promise<void> {
     clusterRegion === undefined ? given : { ...(given as object), region: await regionAt(target, clusterRegion) };
   // A file may hold anything. The edge validates it.
   const json = body as InputOf<EdgeApi["api"]["clusters"]["$post"]>["json"];
+  const sent = writtenRegistrationSchema.safeParse(json).data;
+  const before = sent && (await registeredAs(target, sent.cluster_id));
+  if (sent && before) await guardReplacement(target, before, sent, options);
+  const notes = sent && !before ? await newServiceNotes(target, sent) : [];
+  const sentAt = performance.now();
   const answer = await call(target, ({ api }) => api.clusters.$post({ header: {}, json }));
   if (!answer.ok) throw problemError(answer);
   const { cluster_id: id, hub_id: hub, catalog_version: version } = answer.body;
@@ -108,7 +117,10 @@ async function register(options: RegisterOptions): Promise<void> {
         : [`look at it: ${lookAt(`${target.url}/api/clusters/${encodeURIComponent(id)}`, options)}`]),
     ].join("\n"),
   );
+  for (const note of notes) progress(note);
   if (options.place !== undefined) explainPlace(options.place);
+  if (sent && !sent.coordinates) await explainMissingPlace(target, sent);
+  if (sent?.health_check) await reportFirstCheck(target, hub, sent, sentAt);
   if ((json.health_check ?? json.check ?? json.ttl_ms) === undefined) {
     progress(
       `warning: ${id} has neither a check nor a ttl, so nobody will notice its failure. Add --check /health, or run mpreg agent beside it`,

@@ -2,6 +2,8 @@
 
 import { askNode, runningNodes } from "../../../../addons/servers/node/node-access.ts";
 import type { Cluster, Health, HubStatus, ListedHub } from "../../../../client/answers.ts";
+import type { ServiceName } from "../../../../hub-core/services/active/lease.ts";
+import { serviceName } from "../../../../hub-core/services/what-if/wording.ts";
 import { call, type Target } from "../../../base/api.ts";
 import { firstOf, wrapped } from "../../table.ts";
 import type { TargetOptions } from "../../target.ts";
@@ -145,6 +147,10 @@ export async function sickClusters(target: Target): Promise<Cluster[]> {
 export function sickClusterLines(clusters: readonly Cluster[]): string[] {
   const lines = clusters.flatMap((cluster) => sickLines(cluster).map((line) => `${cluster.cluster_id}: ${line}`));
   return section("sick endpoints", lines);
+}
+
+export function unservedLines(services: readonly ServiceName[]): string[] {
+  return section("services without a healthy cluster", services.map(serviceName));
 }
 
 /** The distance from which a hub's measurements no longer concern its declared place. */

@@ -14,8 +14,9 @@ import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { activeParagraph, activeServices } from "../active-clusters.ts";
 import { decidedStates, stayingHubs } from "../catalog/regions.ts";
+import { unservedServices } from "../catalog/last-copy.ts";
 import { hubTree } from "../hub-table.ts";
-import { openIncidents } from "../open-incidents.ts";
+import { incidentLines, type OpenIncidents, openIncidents } from "../open-incidents.ts";
 import { canaryLines } from "../sites/canary.ts";
 import { type Agreement, agreementOf, groupTable, regionalStatuses } from "../status-groups.ts";
 import {
@@ -36,6 +37,7 @@ import {
   sickClusterLines,
   sickClusters,
   tokenLines,
+  unservedLines,
 } from "./status-faults.ts";
 import { foldedTree } from "./status-tree.ts";
 
@@ -90,9 +92,13 @@ export function statusCommand(command: Command): Command {
       // Skip this for a planet, whose faults are already listed by region.
       const health = state ? null : await answeringHub(target);
       const others = state || options.url !== undefined ? [] : await otherNodes(options, target);
-      const [canaries, active, incidents] = options.json
-        ? [[], [], []]
-        : await Promise.all([canaryLines(target), activeServices(target), openIncidents(target)]);
+      const [canaries, active, incidents, unserved] = await Promise.all([
+        options.json ? [] : canaryLines(target),
+        options.json ? [] : activeServices(target),
+        openIncidents(target),
+        registry.clusters.healthy < registry.clusters.total ? unservedServices(target) : [],
+      ]);
+      
       const weak = await withProgress(() => "looking for weak spots", askedWeakSpots);
       const found = {
         regions,
@@ -105,10 +111,12 @@ export function statusCommand(command: Command): Command {
         health,
         other_nodes: others,
         expiring_tokens: tokens,
+        unserved_services: unserved,
+        open_incidents: incidents?.incidents.map(({ id, severity, summary }) => ({ id, severity, summary })) ?? null,
       };
       print(options.json, { ...registry, ...found, weak_spots: weak?.weak_spots ?? null }, () =>
         [
-          summary(registry, sick.length, regions, consensus, target, !options.all && registry.hubs.length > MOST_HUBS),
+          summary(registry, { sick: sick.length, unserved: unserved.length, incidents }, regions, consensus, target, !options.all && registry.hubs.length > MOST_HUBS),
           ...faultLines(regions),
           ...hubFaultLines(health ? [health, ...others] : others),
           ...blockedGroupLines(consensus, [
@@ -119,12 +127,13 @@ export function statusCommand(command: Command): Command {
           ...nearlyFullLines(full),
           ...placementLines(registry.hubs),
           ...damagedLines(damaged),
+          ...unservedLines(unserved),
           ...reasons(critical),
           ...sickClusterLines(sick),
           ...tokenLines(tokens),
           ...canaries,
           ...activeParagraph(active),
-          ...incidents,
+          ...incidentLines(incidents),
           ...weakSpotLines(weak),
         ].join("\n\n"),
       );
@@ -216,9 +225,16 @@ function living(pid: number): number | null {
   return pid > 0 && isAlive(pid) ? pid : null;
 }
 
+/** The findings that the first line counts, because the catalog's totals can look well in spite of them. */
+interface Troubles {
+  readonly sick: number;
+  readonly unserved: number;
+  readonly incidents: OpenIncidents | null;
+}
+
 function summary(
   registry: RegistryStatus,
-  sick: number,
+  { sick, unserved, incidents }: Troubles,
   regions: readonly RegionLine[],
   consensus: Agreement,
   target: Target,
@@ -226,12 +242,15 @@ function summary(
 ): string {
   const alive = registry.hubs.filter((hub) => hub.state === "alive").length;
   const { total, healthy, draining } = registry.clusters;
+  const open = incidents?.incidents.length ?? 0;
   const told = [
     `${alive}/${registry.hubs.length} hubs alive`,
     `${healthy}/${total} clusters healthy`,
     ...(sick > 0 ? [`${sick} with sick endpoints`] : []),
     ...(draining > 0 ? [`${draining} draining`] : []),
     counted(registry.services, "service"),
+    ...(unserved > 0 ? [`${unserved} without a healthy cluster`] : []),
+    ...(open > 0 ? [`${incidents?.next_cursor ? "more than " : ""}${counted(open, "open incident")}`] : []),
   ];
   const parts = [wrapped(`${target.url}: ${told.join(", ")}`, "  ")];
   if (regions.length > 0) {

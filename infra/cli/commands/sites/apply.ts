@@ -21,17 +21,20 @@ import { confirm } from "../../confirm.ts";
 import { namespaceOption } from "../../namespace-option.ts";
 import { print, progress, withProgress } from "../../output.ts";
 import { wholeNumber } from "../../parse-number.ts";
-import { projectSites, refuseClone, SITES_FILE } from "../../project.ts";
+import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
+import { commandNamespace, projectSites, refuseClone, SITES_FILE } from "../../project.ts";
 import { firstOf } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
 import { movesTable } from "../consequences-text.ts";
+import { guardApply, strandedLines } from "./apply-guard.ts";
 import { failoverWarnings } from "./changed-fields.ts";
 import { changeLines } from "./changes-text.ts";
 import { receiversAt, warnOfMissingReceivers } from "./missing-receivers.ts";
 import { type ReceiptOptions, withReceipts } from "./receipts.ts";
 
 interface ChangeOptions extends TargetOptions {
+  readonly yes?: boolean;
   readonly dryRun?: boolean;
   readonly force?: boolean;
   readonly overwrite?: boolean;
@@ -48,6 +51,7 @@ interface RollbackOptions extends ChangeOptions {
 /** A command that signs its own token holds the key, so it may send stored secrets to new addresses. */
 const OWN_ROLE = "admin";
 const MOST_NAMED = 20;
+const BRIEF = { prefer: "return=minimal" };
 const SLOW = { timeoutMs: APPLY_WITHIN_MS };
 
 function withChangeOptions(command: Command): Command {
@@ -84,12 +88,17 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
   const read = await sitesFileIn(file, { acceptsOnlyReceivers: true });
   const declaration = read.declaration as Declaration;
   const target = await resolveTarget(options, OWN_ROLE);
-  const preview = (): Promise<Applied> => applyDeclaration(target, declaration, { dryRun: true });
+  const json = { declaration, dry_run: true, force: options.force, allow: options.allow };
+  const preview = once(() => callOk(target, ({ api }) => api.sites.apply.$post({ header: BRIEF, json }), SLOW));
   if (read.hasOnlyReceivers) await refuseRemovals(preview);
   if (target.servers && !options.force) {
     await refuseSecondFile(file, preview);
     await refuseFormerServers(preview, declaration);
   }
+  await warnOfOtherNamespace(declaration);
+  const exported = `mpreg export --namespace ${declaration.namespace ?? DEFAULT_NAMESPACE}`;
+  const advice = `An apply replaces all that its namespace declares. To keep the rest, merge this file with the output of ${exported}`;
+  await guardUnlessRefused(target, preview, options, advice);
   const applied = await applyDeclaration(target, declaration, { ...options, source: file });
   report(applied, options);
   warnOfMissingReceivers(await receiversAt(target), declaration.notifications?.length ? applied.namespace : undefined);
@@ -104,6 +113,13 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
     progress(
       `note: at the last deployment from this folder, the site script did not have ${undeployed.join(", ")}. To attach new hosts, run mpreg deploy${typed === undefined ? "" : " FEDERATION-FILE --sites-only --sites SITES-FILE…"}`,
     );
+}
+
+/** A file means the same in every folder, so it does not take the folder's namespace. */
+async function warnOfOtherNamespace({ namespace = DEFAULT_NAMESPACE }: Declaration): Promise<void> {
+  const own = (await commandNamespace()) ?? DEFAULT_NAMESPACE;
+  if (namespace === DEFAULT_NAMESPACE && own !== namespace)
+    progress(`warning: this file is for the namespace ${namespace}, but this folder uses ${own}. To apply it there, write namespace: ${own} into it`);
 }
 
 /** `edited` is read in place of the file's text, and repeats no warnings. */
@@ -163,23 +179,53 @@ async function rollBack(options: RollbackOptions): Promise<void> {
   const { namespace, to: version, dryRun, force, allow } = options;
   const json = { namespace, version, dry_run: dryRun, force, allow };
   const target = await resolveTarget(options, OWN_ROLE);
-  const send = (more: { dry_run: true } | { take_over: true | undefined }): Promise<Applied> =>
-    withReceipts(options, (header) =>
-      callOk(target, ({ api }) => api.sites.rollback.$post({ header, json: { ...json, ...more } }), SLOW),
-    );
-  if (target.servers && !force) await refuseFormerServers(() => send({ dry_run: true }));
-  report(await confirmingTakeOver(options.takeOver, (take_over) => send({ take_over })), options);
+  const send = (
+    header: Record<string, string>,
+    more: { dry_run: true } | { take_over: true | undefined },
+  ): Promise<Applied> =>
+    callOk(target, ({ api }) => api.sites.rollback.$post({ header, json: { ...json, ...more } }), SLOW);
+  const preview = once(() => send(BRIEF, { dry_run: true }));
+  if (target.servers && !force) await refuseFormerServers(preview);
+  await guardUnlessRefused(target, preview, options, "mpreg sites --versions lists the versions for --to");
+  const applied = await confirmingTakeOver(options.takeOver, (take_over) =>
+    withReceipts(options, (seen) => send(seen, { take_over })),
+  );
+  report(applied, options);
 }
 
-function report(applied: Applied, { json, force = false, takeOver, all }: ChangeOptions): void {
-  // An older edge reports neither revived clusters nor dropped hosts.
-  const { changes, unserved, failing, pending, revived = [], dropped_hosts: dropped = [] } = applied;
+function once(preview: Preview): Preview {
+  let answer: Promise<Applied> | undefined;
+  return () => (answer ??= withProgress(() => "waiting for the hubs", preview()));
+}
+
+/** A question would mislead if the edge then refuses the change whatever the answer is. */
+async function guardUnlessRefused(
+  target: Target,
+  preview: Preview,
+  options: ChangeOptions,
+  advice: string,
+): Promise<void> {
+  if (options.dryRun) return;
+  const planned = await preview();
+  if (missingFlags(planned, { ...options, takeOver: true }).length === 0)
+    await guardApply(target, planned, options, advice);
+}
+
+/** The flags without which the edge refuses the change. An older edge reports no revived clusters. */
+function missingFlags({ unserved, take_over, revived = [] }: Applied, { force, takeOver }: ChangeOptions): string[] {
   const unasked = revived.filter(({ allowed }) => !allowed).map(({ cluster_id }) => cluster_id);
-  const missing = [
+  return [
     ...(unserved.length > 0 && !force ? ["--force"] : []),
-    ...(needsConfirmation(applied.take_over) && !takeOver ? ["--take-over"] : []),
+    ...(needsConfirmation(take_over) && !takeOver ? ["--take-over"] : []),
     ...(unasked.length > 0 ? [`--allow ${unasked.join(",")}`] : []),
   ];
+}
+
+function report(applied: Applied, options: ChangeOptions): void {
+  const { json, all } = options;
+  // An older edge reports neither revived clusters nor dropped hosts.
+  const { changes, unserved, failing, pending, revived = [], dropped_hosts: dropped = [] } = applied;
+  const missing = missingFlags(applied, options);
   // A pipeline that checks a change with a dry run must learn that the change itself would fail.
   const wouldBeRefused = applied.dry_run && missing.length > 0;
   if (wouldBeRefused) process.exitCode = EXIT.failed;
@@ -187,7 +233,7 @@ function report(applied: Applied, { json, force = false, takeOver, all }: Change
     changeLines(changes, all),
     (applied.take_over ?? []).map((host) => visibleLine(takenOverText(host))),
     applied.dry_run && applied.changed
-      ? movesLines(applied.moves, dropped.length + revived.length + unserved.length > 0)
+      ? movesLines(applied.moves, dropped.length + revived.length + unserved.length + strandedLines(applied).length > 0)
       : [],
     firstOf(
       dropped.map((host) => `warning: ${host} loses its site, so its visitors get 404`),
@@ -197,6 +243,10 @@ function report(applied: Applied, { json, force = false, takeOver, all }: Change
     changes.flatMap(failoverWarnings),
     failing.map(({ cluster_id, reason }) => `warning: ${cluster_id} fails its check: ${visibleLine(reason)}`),
     homePageWarnings(applied.home_pages),
+    firstOf(
+      strandedLines(applied).map((line) => `warning: ${visibleLine(line)}`),
+      MOST_NAMED,
+    ),
     unserved.flatMap(({ service, hosts, reasons, similar_host }) =>
       similar_host
         ? [`warning: ${similar_host} may be a typo, because it replaces ${hosts[0]}, which has visitors`]

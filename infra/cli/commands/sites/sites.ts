@@ -9,7 +9,7 @@ import { commandNamespace } from "../../project.ts";
 import { type Column, firstOf, longTable, table, terminalWidth } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { activeParagraph } from "../active-clusters.ts";
-import { openIncidents } from "../open-incidents.ts";
+import { incidentLines, openIncidents } from "../open-incidents.ts";
 
 interface SitesOptions extends TargetOptions {
   readonly namespace?: string;
@@ -33,7 +33,7 @@ export function sitesCommand(command: Command): Command {
       return print(options.json, versions, () => versionsText(versions));
     }
     const list = await callOk(target, ({ api }) => api.sites.$get({ query: { namespace: options.namespace } }));
-    const incidents = options.json ? [] : await openIncidents(target, options.namespace);
+    const incidents = options.json ? [] : incidentLines(await openIncidents(target, options.namespace));
     print(options.json, list, () => listText(list, incidents));
   });
 }

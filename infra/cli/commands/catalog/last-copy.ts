@@ -1,0 +1,65 @@
+/** Finds services without a healthy cluster. It reads only a few records, so it also works in a large catalog. */
+import type { Cluster } from "../../../../client/answers.ts";
+import { isDegraded } from "../../../../hub-core/base/wire/causes.ts";
+import type { ServiceName } from "../../../../hub-core/services/active/lease.ts";
+import { noClusterText, serviceName } from "../../../../hub-core/services/what-if/wording.ts";
+import { call, type Target } from "../../../base/api.ts";
+import { LOOK_UP } from "../preview.ts";
+
+interface Offering extends Pick<Cluster, "cluster_id" | "namespace"> {
+  readonly services: readonly { readonly name: string }[];
+}
+
+const PAGE = "20";
+const MOST_SERVICES = 20;
+
+/** Names each of the cluster's services that has no other healthy cluster. */
+export async function lastCopyLosses(target: Target, cluster: Offering): Promise<string[]> {
+  return (await withoutHealthy(target, servicesOf(cluster), cluster.cluster_id)).map(noClusterText);
+}
+
+/** Looks at the services of the first clusters that are critical or drained. */
+export async function unservedServices(target: Target): Promise<ServiceName[]> {
+  const pages = await Promise.all((["critical", "draining"] as const).map((state) => pageOf(target, { state })));
+  const doubtful = pages.flatMap((page) => page?.clusters ?? []).flatMap(servicesOf);
+  const distinct = new Map(doubtful.map((each) => [serviceName(each), each]));
+  return withoutHealthy(target, [...distinct.values()].slice(0, MOST_SERVICES));
+}
+
+/** A critical cluster that still answers may be its service's last resort. */
+export function isInUse({ state, reason }: Pick<Cluster, "state" | "reason">): boolean {
+  return state === "critical" ? isDegraded(reason) : state !== "draining";
+}
+
+async function withoutHealthy(target: Target, all: readonly ServiceName[], except?: string): Promise<ServiceName[]> {
+  const found = all.map(async (name) => {
+    const counts = (cluster: Cluster): boolean => cluster.cluster_id !== except && isHealthyFor(cluster, name.service);
+    for (const state of ["passing", "warning"] as const) {
+      const page = await pageOf(target, { ...name, state });
+      // Only a complete list shows that there is none.
+      if (page?.next_cursor !== null || page.clusters.some(counts)) return [];
+    }
+    return [name];
+  });
+  return (await Promise.all(found)).flat();
+}
+
+async function pageOf(
+  target: Target,
+  filter: Partial<ServiceName> & Pick<Cluster, "state">,
+): Promise<{ readonly clusters: readonly Cluster[]; readonly next_cursor: string | null } | null> {
+  const query = { ...filter, limit: PAGE };
+  const page = await call(target, ({ api }) => api.clusters.$get({ query }), LOOK_UP).catch(() => null);
+  return page?.ok ? page.body : null;
+}
+
+function servicesOf({ namespace, services }: Offering): ServiceName[] {
+  return services.map(({ name }) => ({ namespace, service: name }));
+}
+
+/** A cluster that passes its check does not count if all its endpoints fail visitors. */
+function isHealthyFor({ services, endpoints, sick_endpoints: sick = [] }: Cluster, service: string): boolean {
+  const isSick = ({ url }: { readonly url: string }): boolean =>
+    sick.some((one) => one.url === url && one.service === service);
+  return services.some(({ name, healthy }) => name === service && healthy) && !endpoints.every(isSick);
+}

@@ -1,0 +1,80 @@
+/** Reports the mistakes that `mpreg register` can see only after the hub has accepted a cluster. */
+import { DEFAULT_NAMESPACE, type DurationMs } from "../../../../hub-core/base/types.ts";
+import { REASONS } from "../../../../hub-core/base/wire/causes.ts";
+import { sleep } from "../../../../lib/waits.ts";
+import { call, type Target } from "../../../base/api.ts";
+import { quoted } from "../../../base/quoted.ts";
+import { progress } from "../../output.ts";
+import { suggestion } from "../../parse-name.ts";
+import { visibleLine } from "../../visible.ts";
+import { LOOK_UP } from "../preview.ts";
+import { type Registration, registeredAs } from "./register-guard.ts";
+
+const FIRST_CHECK_WITHIN_MS: DurationMs = 4_000;
+const POLL_MS: DurationMs = 100;
+const PAGE = "1000";
+
+/** Null stands for a check that has passed, and undefined for one that has no result yet. */
+type Failure = string | null | undefined;
+
+export async function explainMissingPlace(target: Target, { cluster_id: id }: Registration): Promise<void> {
+  const cluster = await registeredAs(target, id);
+  const where = cluster ? `its hub ${cluster.hub_id} in ${cluster.region}` : "its hub";
+  progress(`note: ${id} has no place, so it counts as next to ${where}. If it runs elsewhere, add --place CITY`);
+}
+
+/** `sentAt` is the `performance.now()` at which the registration was sent. Older results concern its predecessor. */
+export async function reportFirstCheck(target: Target, hub: string, sent: Registration, sentAt: number): Promise<void> {
+  const { cluster_id: id } = sent;
+  const until = performance.now() + FIRST_CHECK_WITHIN_MS;
+  let failure = await lastCheck(target, hub, id, sentAt);
+  for (let pauseMs = POLL_MS; failure === undefined && performance.now() < until; pauseMs += POLL_MS) {
+    await sleep(pauseMs);
+    failure = await lastCheck(target, hub, id, sentAt);
+  }
+  if (failure === undefined)
+    progress(`note: no check of ${id} has failed yet. Look again with mpreg clusters check ${id}`);
+  else if (failure !== null)
+    progress(`warning: ${id} fails its first check: ${visibleLine(failure)}\n${adviceFor(sent)}`);
+}
+
+async function lastCheck(target: Target, hub: string, id: string, sentAt: number): Promise<Failure> {
+  const query = { cluster: id, hubs: "own" } as const;
+  const use = await call(target, ({ api }) => api.traffic.use.$get({ query }), { ...LOOK_UP, hub }).catch(() => null);
+  const isNew = ({ age_ms }: { readonly age_ms: DurationMs }): boolean => age_ms <= performance.now() - sentAt;
+  const readiness = use?.ok ? use.body.views.find((view) => view.readiness)?.readiness : undefined;
+  if (readiness?.failed_check) return isNew(readiness.failed_check) ? readiness.failed_check.reason : undefined;
+  if (readiness?.fault === null) return isNew(readiness) ? null : undefined;
+  // An older hub, and one that is asked with an agent's token, shows a failure only once the cluster is critical.
+  const cluster = await registeredAs(target, id);
+  const hasFailed = cluster?.check_failing && isNew(cluster);
+  return hasFailed ? cluster.reason.replace(REASONS.check, "") : undefined;
+}
+
+function adviceFor({ endpoints, health_check: check }: Registration): string {
+  const [checked, endpoint] = [URL.parse(check?.url ?? ""), URL.parse(endpoints[0]?.url ?? "")];
+  const prefix = endpoint?.pathname.replace(/\/$/, "");
+  if (!prefix || checked?.origin !== endpoint?.origin || !checked || checked.pathname.startsWith(prefix))
+    return "  If the address or the path is wrong, register it again. If the application starts later, nothing is needed";
+  const path = quoted(prefix + checked.pathname + checked.search);
+  return `  The path of a check begins at the server's root. To check below the endpoint, register again with --check ${path}`;
+}
+
+/** Call before the first registration of an id. A service that is new beside a similar one is probably a mistake. */
+export async function newServiceNotes(target: Target, sent: Registration): Promise<string[]> {
+  const { namespace = DEFAULT_NAMESPACE } = sent;
+  const notes = sent.services.map(async ({ name: service }) => {
+    const offering = (query: { readonly namespace?: string }) =>
+      call(target, ({ api }) => api.clusters.$get({ query: { ...query, service, limit: "1" } }), LOOK_UP);
+    const own = await offering({ namespace });
+    if (!own.ok || own.body.clusters.length > 0) return [];
+    const anywhere = await offering({});
+    const [other] = anywhere.ok ? anywhere.body.clusters : [];
+    const isNew = `note: ${service} is a new service in the namespace ${namespace}`;
+    if (other) return [`${isNew}. The one in ${other.namespace} needs --namespace ${other.namespace}`];
+    const page = await call(target, ({ api }) => api.services.$get({ query: { limit: PAGE } }), LOOK_UP);
+    const hint = suggestion(service, page.ok ? page.body.services.map(({ name }) => name) : []);
+    return hint ? [isNew + hint] : [];
+  });
+  return (await Promise.all(notes).catch(() => [])).flat();
+}
