@@ -376,8 +376,8 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
     bytes: { 1: "09", 2: "0900", 16: "2c01020100" },
   },
   visits: {
-    sample: { visits: [{ namespace: "a", service: "b", at: 1 }] },
-    bytes: { 1: "09", 2: "0900", 17: "2d010161016201" },
+    sample: { visits: [{ namespace: "a", service: "b", at: 1, isOfCallers: true }] },
+    bytes: { 1: "09", 2: "0900", 17: "2d01016101620101" },
   },
   standings: {
     sample: { standings: [{ key: 1, revision: 2, spare: 3, isOverloadable: true }] },

@@ -1356,6 +1356,15 @@ test.each([
   expect(lab.texts.at(-1)).toMatch(/^Service api recovered after .* Their requests were not counted\.$/);
 });
 
+test("INC-20: a service that vanishes is an outage for the callers of plain /proxy too, who are no visitors", () => {
+  const lab = new FetchLab();
+  lab.fetch(2, { "api-1": "served" }, { isVisit: false });
+  expect(lab.world.hubs.get("east")?.features.view.traffic.visits.has("default", "api", lab.world.now)).toBe(false);
+  lab.remove("api-1");
+  lab.world.run(12_000);
+  expect(lab.outage).toMatchObject({ state: "open", severity: "critical" });
+});
+
 test("INC-20: the outage of a visited service outlasts an operator's removal of its dead cluster", () => {
   const lab = new FetchLab();
   lab.fetch(2, { "api-1": "served" });
@@ -1385,7 +1394,6 @@ test("INC-20, TRAFFIC-21: visits outlast a restart of all hubs, and so does the 
 });
 
 test.each([
-  ["had only callers of plain /proxy", (lab: FetchLab) => lab.fetch(2, { "api-1": "served" }, { isVisit: false })],
   ["was visited in another namespace", (lab: FetchLab) => lab.fetch(2, { "": "served" }, { namespace: "team" })],
   [
     "was visited long ago",

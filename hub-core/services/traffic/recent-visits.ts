@@ -84,7 +84,9 @@ export class RecentVisits {
   tick(ctx: Context): void {
     const { metrics, registry, self, storage } = this.#hub;
     const own = byService([...(this.#published.get(self.hubId)?.values() ?? []), ...this.#counted.values()]);
-    const recent = [...own.values()].filter((visit) => isRecent(visit, ctx.now)).sort((a, b) => Number(a.isOfCallers) - Number(b.isOfCallers) || b.at - a.at);
+    const recent = [...own.values()]
+      .filter((visit) => isRecent(visit, ctx.now))
+      .sort((a, b) => Number(a.isOfCallers) - Number(b.isOfCallers) || b.at - a.at);
     let room = RECORD_BYTES;
     const visits = inTurns([...Map.groupBy(recent, ({ namespace }) => namespace).values()])
       .slice(0, MAX_VISITED)

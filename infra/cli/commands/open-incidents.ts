@@ -26,7 +26,9 @@ export async function openIncidents(target: Target, namespace?: string): Promise
 export function incidentLines(open: OpenIncidents | null): string[] {
   if (open === null) return ["open incidents are unknown: try mpreg incidents --open"];
   if (open.incidents.length === 0) return [];
-  const lines = open.incidents.map(({ id, severity, summary }) => wrapped(visibleLine(`${id}  ${severity}  ${summary}`), "  "));
+  const lines = open.incidents.map(({ id, severity, summary }) =>
+    wrapped(visibleLine(`${id}  ${severity}  ${summary}`), "  "),
+  );
   const more = open.next_cursor === null ? [] : ["and more: mpreg incidents --open lists them"];
   return [["open incidents", ...lines, ...more].join("\n")];
 }

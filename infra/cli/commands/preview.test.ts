@@ -3,7 +3,7 @@ import { testEdge } from "./edge.test-helper.ts";
 
 const edge = testEdge();
 
-const CLUSTER = { cluster_id: "web-1", state: "draining", services: [{ name: "web" }] };
+const CLUSTER = { cluster_id: "web-1", state: "passing", services: [{ name: "web" }] };
 const latency = { mean: null, p95: null };
 const UNSAFE = {
   ...{ moves: [], filled: [], loads: [], unserved: { before: 0, after: 0 } },
@@ -13,7 +13,7 @@ const UNSAFE = {
 
 async function drain(preview: readonly [number, unknown], ...flags: readonly string[]) {
   const written = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  edge.says = ({ url }) => (url === "/api/simulate" ? preview : [200, CLUSTER]);
+  edge.says = ({ url }) => (url === "/api/simulate" ? preview : url.includes("?") ? [503, {}] : [200, CLUSTER]);
   const { out, error } = await edge.run("clusters", "drain", "web-1", "--json", ...flags);
   const posts = edge.asked.filter(({ method }) => method === "POST").map(({ url }) => url);
   return { json: JSON.parse(out), stderr: written.mock.calls.flat().join(""), posts, error, code: process.exitCode };

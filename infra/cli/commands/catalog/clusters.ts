@@ -14,7 +14,7 @@ import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from 
 import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
 import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
-import { isInUse, lastCopyLosses } from "./last-copy.ts";
+import { isInUse, lastCopyLosses, withOpenServices } from "./last-copy.ts";
 
 type Write = (cluster: ClusterApi, input: Input) => ReturnType<ClusterApi["drain"]["$post"]>;
 
@@ -179,7 +179,7 @@ async function drainToStop(target: Target, cluster: Cluster, options: WaitOption
   const idle = await drainAndWait(target, cluster, timeoutOf(options), async () => {
     accepted = await guardLoss(target, cluster, options);
   });
-  const losses = await lastCopyLosses(target, cluster);
+  const losses = await lastCopyLosses(target, await withOpenServices(target, cluster));
   const further = losses.filter((loss) => !accepted.includes(loss));
   await guard(further, options, `To serve from it again, run mpreg clusters undrain ${id}`, `${id} stays drained`);
   print(options.json, idle, () =>
@@ -191,8 +191,9 @@ async function drainToStop(target: Target, cluster: Cluster, options: WaitOption
 
 /** Returns the losses of the services that have no other healthy cluster. */
 async function guardLoss(target: Target, cluster: Cluster, consent: Consent): Promise<readonly string[]> {
-  const losses = await lastCopyLosses(target, cluster);
-  await guardChange(target, suppositionOfLoss(cluster), consent, losses, "Start or repair another copy first");
+  const open = await withOpenServices(target, cluster);
+  const losses = await lastCopyLosses(target, open);
+  await guardChange(target, suppositionOfLoss(open), consent, losses, "Start or repair another copy first");
   return losses;
 }
 
@@ -206,7 +207,7 @@ async function maintain(id: string, options: TargetOptions & WindowOptions): Pro
   const outcome = `It has a window from ${json.starts_at} to ${json.ends_at}.`;
   if (await changesWhileAbsent(id, options, plan, outcome)) return;
   const { target, cluster, input } = await find(id, options);
-  
+
   const changed = await callOk(target, ({ api }) => plan(api.clusters[":id"], input));
   for (const warning of changed.warnings ?? []) progress(`warning: ${warning}`);
   const former = cluster.maintenance;

@@ -2,6 +2,7 @@
 import type { Cluster } from "../../../../client/answers.ts";
 import { isDegraded } from "../../../../hub-core/base/wire/causes.ts";
 import type { ServiceName } from "../../../../hub-core/services/active/lease.ts";
+import { servicesOf as servicesOfSite } from "../../../../hub-core/services/declaration/service-hosts.ts";
 import { noClusterText, serviceName } from "../../../../hub-core/services/what-if/wording.ts";
 import { call, type Target } from "../../../base/api.ts";
 import { LOOK_UP } from "../preview.ts";
@@ -16,6 +17,17 @@ const MOST_SERVICES = 20;
 /** Names each of the cluster's services that has no other healthy cluster. */
 export async function lastCopyLosses(target: Target, cluster: Offering): Promise<string[]> {
   return (await withoutHealthy(target, servicesOf(cluster), cluster.cluster_id)).map(noClusterText);
+}
+
+/** Leaves out the services whose sites are all in maintenance, because those expect no visitors. */
+export async function withOpenServices(target: Target, cluster: Cluster): Promise<Cluster> {
+  const query = { namespace: cluster.namespace, clusters: "count" } as const;
+  const list = await call(target, ({ api }) => api.sites.$get({ query }), LOOK_UP).catch(() => null);
+  const isClosed = ({ name }: { readonly name: string }): boolean => {
+    const sites = list?.ok ? list.body.sites.filter((site) => servicesOfSite(site).includes(name)) : [];
+    return sites.length > 0 && sites.every(({ maintenance_since }) => maintenance_since);
+  };
+  return { ...cluster, services: cluster.services.filter((service) => !isClosed(service)) };
 }
 
 /** Looks at the services of the first clusters that are critical or drained. */

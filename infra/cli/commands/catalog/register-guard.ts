@@ -38,7 +38,11 @@ export async function guardReplacement(
     (after.namespace ?? DEFAULT_NAMESPACE) === before.namespace
       ? `A registration replaces all fields, so repeat those that mpreg clusters show ${before.cluster_id} lists`
       : `To keep it there, add --namespace ${before.namespace}`;
-  await guard(losses.flat(), consent, losses[0].length > 0 ? `${advice}. To add a copy, choose another --id` : undefined);
+  await guard(
+    losses.flat(),
+    consent,
+    losses[0].length > 0 ? `${advice}. To add a copy, choose another --id` : undefined,
+  );
 }
 
 async function hubPlaces(target: Target): Promise<Cluster["coordinates"][] | undefined> {

@@ -9,12 +9,17 @@ let remarks = "";
 
 beforeEach(() => {
   remarks = "";
-  edge.says = () => [201, { cluster_id: "checkout-dublin", hub_id: "eu-west-1", catalog_version: 1 }];
+  edge.says = ({ method, url }) => {
+    if (method === "POST") return [201, { cluster_id: "checkout-dublin", hub_id: "eu-west-1", catalog_version: 1 }];
+    return url.includes("/traffic/use") ? [200, { views: [{ readiness: { fault: null, age_ms: 0 } }] }] : [404, {}];
+  };
   vi.spyOn(process.stderr, "write").mockImplementation((text) => {
     remarks += String(text);
     return true;
   });
 });
+
+const posted = () => edge.asked.filter(({ method }) => method === "POST");
 
 function inFile(keys: string): unknown {
   const text = `{ id: checkout-dublin, endpoints: [https://dublin.shop.example], services: [name: checkout], ${keys} }`;
@@ -26,7 +31,7 @@ test.each(["/health", "https://status.shop.example/up?deep=1", "{ path: /up, int
   "--namespace, --place and --check %s register what the same keys of a file register",
   async (check) => {
     await edge.run(...BARE, "--namespace", "shop", "--place", "Dublin", "--check", check);
-    expect(edge.asked[0]?.body).toEqual(inFile(`namespace: shop, place: Dublin, check: ${check}`));
+    expect(posted()[0]?.body).toEqual(inFile(`namespace: shop, place: Dublin, check: ${check}`));
   },
 );
 
@@ -34,7 +39,7 @@ test("--check leaves the interval to the federation, unless --health-interval gi
   await edge.run(...BARE, "--check", "/health");
   await edge.run(...BARE, "--check", "/health", "--health-interval", "2s");
   const url = "https://dublin.shop.example/health";
-  expect(edge.asked.map(({ body }) => (body as { health_check: unknown }).health_check)).toEqual([
+  expect(posted().map(({ body }) => (body as { health_check: unknown }).health_check)).toEqual([
     { url },
     { url, interval_ms: 2_000 },
   ]);
@@ -78,7 +83,8 @@ test("a path cannot be checked at a cluster without an HTTP endpoint", async () 
 });
 
 test("only a cluster with neither a check nor a ttl gets a warning", async () => {
-  for (const flag of ["--check=/up", "--health-url=/up", "--ttl=30s"]) await edge.run(...BARE, flag);
+  for (const flag of ["--check=/up", "--health-url=/up", "--ttl=30s"])
+    await edge.run(...BARE, flag, "--place", "Nairobi");
   expect(remarks).toBe("");
   const { out } = await edge.run(...BARE, "--json");
   expect(remarks).toContain("checkout-dublin has neither a check nor a ttl, so nobody will notice its failure");

@@ -92,8 +92,13 @@ export function registerCommand(command: Command): Command {
   return withTarget(command).action(register);
 }
 
-async function register(options: RegisterOptions): Promise<void> {
-  const given = options.file === undefined ? fromFlags(options) : withFlags(await fromFile(options.file), options);
+async function register(options: RegisterOptions, command: Command): Promise<void> {
+  const file = options.file === undefined ? undefined : await fromFile(options.file);
+  // The file's namespace comes before the folder's, and after the flag's.
+  const inFile = (file as { readonly namespace?: string } | undefined)?.namespace;
+  const isFromFolder = command.getOptionValueSource("namespace") === "config";
+  const flags = isFromFolder && inFile !== undefined ? { ...options, namespace: inFile } : options;
+  const given = options.file === undefined ? fromFlags(flags) : withFlags(file, flags);
   // The holder of the key may add a cluster to a service with secret headers.
   const target = await resolveTarget(options, "admin");
   const { clusterRegion } = options;

@@ -130,7 +130,7 @@ test("status names the critical clusters, with the reason that their hub gives",
     if (IS_LIST.test(url)) return NOTHING_LISTED;
     if (url === "/api/registry/status") return [200, { ...REGISTRY, clusters: { total: 2, healthy: 1, draining: 0 } }];
     if (url.startsWith("/api/clusters?state=critical"))
-      return [200, { clusters: [{ cluster_id: "shop-1", region: "us", reason }], next_cursor: null }];
+      return [200, { clusters: [{ cluster_id: "shop-1", region: "us", reason, services: [] }], next_cursor: null }];
     return [200, { consensus: {} }];
   };
   expect((await edge.run("status")).out).toContain(`critical clusters\nshop-1 in us: ${reason}`);

@@ -13,8 +13,8 @@ import { print, withProgress } from "../../output.ts";
 import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { activeParagraph, activeServices } from "../active-clusters.ts";
-import { decidedStates, stayingHubs } from "../catalog/regions.ts";
 import { unservedServices } from "../catalog/last-copy.ts";
+import { decidedStates, stayingHubs } from "../catalog/regions.ts";
 import { hubTree } from "../hub-table.ts";
 import { incidentLines, type OpenIncidents, openIncidents } from "../open-incidents.ts";
 import { canaryLines } from "../sites/canary.ts";
@@ -98,7 +98,7 @@ export function statusCommand(command: Command): Command {
         openIncidents(target),
         registry.clusters.healthy < registry.clusters.total ? unservedServices(target) : [],
       ]);
-      
+
       const weak = await withProgress(() => "looking for weak spots", askedWeakSpots);
       const found = {
         regions,
@@ -116,7 +116,14 @@ export function statusCommand(command: Command): Command {
       };
       print(options.json, { ...registry, ...found, weak_spots: weak?.weak_spots ?? null }, () =>
         [
-          summary(registry, { sick: sick.length, unserved: unserved.length, incidents }, regions, consensus, target, !options.all && registry.hubs.length > MOST_HUBS),
+          summary(
+            registry,
+            { sick: sick.length, unserved: unserved.length, incidents },
+            regions,
+            consensus,
+            target,
+            !options.all && registry.hubs.length > MOST_HUBS,
+          ),
           ...faultLines(regions),
           ...hubFaultLines(health ? [health, ...others] : others),
           ...blockedGroupLines(consensus, [

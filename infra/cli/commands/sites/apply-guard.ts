@@ -19,7 +19,9 @@ export async function guardApply(target: Target, planned: Applied, consent: Cons
 
 /** An older edge reports none. */
 export function strandedLines({ namespace, stranded = [] }: Applied): string[] {
-  return stranded.map(({ service, reasons }) => [noClusterText({ namespace, service }), ...reasons.slice(0, 1).map((reason) => `(${reason})`)].join(" "));
+  return stranded.map(({ service, reasons }) =>
+    [noClusterText({ namespace, service }), ...reasons.slice(0, 1).map((reason) => `(${reason})`)].join(" "),
+  );
 }
 
 const MOST_NAMED = 10;

@@ -8,6 +8,7 @@ import { APPLY_WITHIN_MS } from "../../../../client/timeouts.ts";
 import type { Applied, Change } from "../../../../hub-core/apply/answers.ts";
 import { formatError } from "../../../../hub-core/base/config/index.ts";
 import { nodeAddressOf } from "../../../../hub-core/base/network/endpoint-address.ts";
+import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import { parseSitesFile, type SitesFile } from "../../../../hub-core/services/files/sites-file.ts";
 import { needsConfirmation } from "../../../../hub-core/sites/dns/answers.ts";
 import { takenOverText } from "../../../../hub-core/sites/dns/text.ts";
@@ -21,7 +22,6 @@ import { confirm } from "../../confirm.ts";
 import { namespaceOption } from "../../namespace-option.ts";
 import { print, progress, withProgress } from "../../output.ts";
 import { wholeNumber } from "../../parse-number.ts";
-import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import { commandNamespace, projectSites, refuseClone, SITES_FILE } from "../../project.ts";
 import { firstOf } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
@@ -119,7 +119,9 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
 async function warnOfOtherNamespace({ namespace = DEFAULT_NAMESPACE }: Declaration): Promise<void> {
   const own = (await commandNamespace()) ?? DEFAULT_NAMESPACE;
   if (namespace === DEFAULT_NAMESPACE && own !== namespace)
-    progress(`warning: this file is for the namespace ${namespace}, but this folder uses ${own}. To apply it there, write namespace: ${own} into it`);
+    progress(
+      `warning: this file is for the namespace ${namespace}, but this folder uses ${own}. To apply it there, write namespace: ${own} into it`,
+    );
 }
 
 /** `edited` is read in place of the file's text, and repeats no warnings. */

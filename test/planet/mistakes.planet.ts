@@ -1,0 +1,160 @@
+/** Makes ordinary mistakes with the commands of the catalog, in a folder whose namespace is shop. */
+import { execFile } from "node:child_process";
+import { writeFile } from "node:fs/promises";
+import { createServer, type Server } from "node:http";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { listen } from "../../infra/base/runtime/listen.ts";
+import { LocalPlanet, type Outcome } from "./local-planet.ts";
+
+const COMMAND = join(import.meta.dirname, "../../infra/bin/mpreg.js");
+const NOTHING_LISTENS = "http://127.0.0.1:1";
+const REFUSED = { code: 1, stdout: "", stderr: expect.stringContaining("nothing was changed") };
+const servers: Server[] = [];
+let planet: LocalPlanet;
+let [first, second] = ["", ""];
+
+/** Its check passes at /health and at /prod/up. */
+async function application(): Promise<string> {
+  const server = createServer(({ url = "" }, response) => {
+    response.writeHead(["/", "/health", "/prod/up"].includes(url) ? 200 : 404).end();
+  });
+  servers.push(server);
+  return `http://127.0.0.1:${await listen(server, 0)}`;
+}
+
+function mpreg(line: string, MPREG_CONFIRM = "1"): Promise<Outcome> {
+  const args = [COMMAND, ...line.split(" "), "--state-dir", planet.stateDir];
+  const options = { cwd: planet.stateDir, env: { ...process.env, MPREG_CONFIRM } };
+  return new Promise((resolve) =>
+    execFile(process.execPath, args, options, (error, stdout, stderr) =>
+      resolve({ code: error ? Number(error.code) : 0, stdout, stderr }),
+    ),
+  );
+}
+
+const register = (id: string, endpoint: string, flags = "", confirm?: string): Promise<Outcome> =>
+  mpreg(
+    `register --id ${id} --service ${id.split("-")[0]} --place Nairobi --endpoint ${endpoint} --check /health ${flags}`.trim(),
+    confirm,
+  );
+const cluster = async (id: string): Promise<unknown> => (await planet.call(null, `/api/clusters/${id}`)).body;
+const lacks = (service: string): string => `warning: shop/${service}: no healthy cluster would be left`;
+
+async function apply(services: Record<string, string[]>, flags = ""): Promise<Outcome> {
+  const declared = Object.entries(services).map(([name, urls]) => ({
+    name,
+    check: "/health",
+    clusters: urls.map((url, i) => ({ id: `${name}-${i + 1}`, place: "Nairobi", endpoints: [url] })),
+  }));
+  await writeFile(join(planet.stateDir, "file.yaml"), JSON.stringify({ namespace: "shop", services: declared }));
+  return mpreg(`apply file.yaml ${flags}`.trim());
+}
+
+beforeAll(async () => {
+  [first, second] = await Promise.all([application(), application()]);
+  planet = await LocalPlanet.at(join(import.meta.dirname, "one-region.yaml"));
+  await planet.start();
+  await writeFile(join(planet.stateDir, "mpreg-federation.yaml"), "commands: { namespace: shop }\n");
+  expect(await register("web-1", first)).toMatchObject({ code: 0, stderr: "" });
+});
+
+afterAll(async () => {
+  await planet.remove();
+  for (const server of servers) server.close().closeAllConnections();
+});
+
+test.each(["drain web-1", "drain web-1 --wait", "remove web-1"])("clusters %s keeps the last copy", async (line) => {
+  const outcome = await mpreg(`clusters ${line}`);
+  expect(outcome).toEqual(REFUSED);
+  expect(outcome.stderr.split(lacks("web"))).toHaveLength(2);
+  expect(await cluster("web-1")).toMatchObject({ state: "passing" });
+});
+
+test.each([
+  ["--namespace default", "would move to the namespace default"],
+  ["--check /helth", "HTTP 404"],
+  ["--place Tokyo --endpoint", "would lose its endpoint"],
+])("register with %s does not replace the last copy", async (flags, reason) => {
+  const isCopy = flags.endsWith("--endpoint");
+  const outcome = await register("web-1", isCopy ? second : first, flags.replace(" --endpoint", ""));
+  expect(outcome).toEqual(REFUSED);
+  expect(outcome.stderr).toContain(reason);
+  expect(await cluster("web-1")).toMatchObject({ namespace: "shop", health_check: { url: `${first}/health` } });
+});
+
+test("register moves the last copy to an address that works without a question", async () => {
+  expect(await register("web-1", NOTHING_LISTENS)).toEqual(REFUSED);
+  expect(await register("web-1", second)).toMatchObject({ code: 0, stderr: "" });
+});
+
+test("register reports a missing place, a similar service and a failed first check, and exits with 0", async () => {
+  const { code, stderr } = await mpreg(`register --id typo --service wbe --endpoint ${first}/prod --check /up`);
+  expect(code).toBe(0);
+  expect(stderr).toContain("wbe is a new service in the namespace shop (did you mean web?)");
+  expect(stderr).toMatch(/typo has no place, so it counts as next to its hub \S+ in \S+\./);
+  expect(stderr).toMatch(/typo fails its first check: HTTP 404 .*\n.* --check \/prod\/up\n/);
+  const again = await mpreg(`register --id typo --service wbe --endpoint ${NOTHING_LISTENS} --check /up --yes`);
+  expect(again.stderr).toContain("typo fails its first check: cannot connect");
+});
+
+test("status names a service without a healthy cluster, whose dead copy can be removed without a question", async () => {
+  await mpreg("clusters remove typo --yes");
+  await register("dead-1", NOTHING_LISTENS);
+  await expect.poll(() => cluster("dead-1")).toMatchObject({ state: "critical" });
+  const { stdout } = await mpreg("status");
+  expect(stdout).toMatch(/^[^\n]*, 1 without a healthy cluster.*\nservices without a healthy cluster\nshop\/dead\n/s);
+  expect(await mpreg("clusters remove dead-1")).toMatchObject({ code: 0, stderr: "" });
+});
+
+test("a cluster file's namespace comes before the folder's", async () => {
+  const file = { id: "blog-1", namespace: "blog", endpoints: [first], services: [{ name: "blog" }] };
+  await writeFile(join(planet.stateDir, "cluster.yaml"), JSON.stringify(file));
+  await mpreg("register --file cluster.yaml");
+  expect(await cluster("blog-1")).toMatchObject({ namespace: "blog" });
+});
+
+test("apply and rollback remove nothing that works without a question", async () => {
+  expect(await apply({ search: [first] })).toMatchObject({ code: 0 });
+  const other = await apply({ cart: [first] });
+  expect(other).toEqual(REFUSED);
+  expect(other.stderr).toContain(`${lacks("search")}\nwarning: the namespace shop would lose the service search\n`);
+  expect((await apply({ search: [NOTHING_LISTENS] })).stderr).toContain(`${lacks("search")} (search-1: cannot connect`);
+  expect(await apply({ search: [first, second] })).toMatchObject({ code: 0 });
+  const back = await mpreg("rollback");
+  expect(back).toEqual(REFUSED);
+  expect(back.stderr).toContain("would lose the cluster search-2");
+  expect(await mpreg("clusters drain search-2")).toMatchObject({ code: 0, stderr: "" });
+  expect(await mpreg("rollback")).toMatchObject({ code: 0, stderr: "" });
+  expect(await apply({ cart: [first] }, "--yes")).toMatchObject({ code: 0 });
+});
+
+test("the last copy of a site in maintenance is drained without a question", async () => {
+  const clusters = [{ id: "news-1", place: "Nairobi", endpoints: [first] }];
+  const file = {
+    namespace: "news",
+    sites: [{ hosts: ["news.localhost"], service: "news" }],
+    services: [{ name: "news", check: "/health", clusters }],
+  };
+  await writeFile(join(planet.stateDir, "news.yaml"), JSON.stringify(file));
+  expect(await mpreg("apply news.yaml")).toMatchObject({ code: 0 });
+  expect(await mpreg("clusters drain news-1")).toEqual(REFUSED);
+  expect(await mpreg("maintenance on news.localhost")).toMatchObject({ code: 0 });
+  expect(await mpreg("clusters drain news-1")).toMatchObject({ code: 0, stderr: "" });
+});
+
+test("a script of 0.5.0 drains, replaces and removes the last copy, and status shows the outage", async () => {
+  const visit = await planet.call(null, "/proxy/web/", { headers: { "x-mpreg-namespace": "shop" } });
+  expect(visit.status).toBe(200);
+  const drained = await mpreg("clusters drain web-1 --wait", "");
+  expect(drained).toMatchObject({ code: 0, stderr: expect.stringContaining(lacks("web")) });
+  expect(drained.stdout).toContain("no healthy cluster takes its clients");
+  expect(await mpreg("clusters undrain web-1", "")).toMatchObject({ code: 0 });
+  expect(await register("web-1", first, "--place Tokyo", "")).toMatchObject({ code: 0 });
+  const removed = await mpreg("clusters remove web-1 --json", "");
+  expect(removed).toMatchObject({ code: 0, stderr: `${lacks("web")}\n` });
+  expect(JSON.parse(removed.stdout)).toEqual({ cluster_id: "web-1", removed: true });
+  await expect
+    .poll(async () => (await mpreg("status")).stdout, { interval: 2_000 })
+    .toMatch(/^[^\n]*open incident.*critical +Service \S*web had no healthy cluster left/s);
+});
