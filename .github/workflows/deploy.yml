@@ -21,6 +21,7 @@ concurrency:
 
 env:
   WRANGLER_SEND_METRICS: "false"
+  MPREG_CONFIRM: "1"
 
 jobs:
   check:
