@@ -81,6 +81,12 @@ export function parseSetting(name: string, text: string): unknown {
   throw usageError([`${name} cannot be ${text}`, ...reasons].join("\n  "));
 }
 
+/** True if the setting is a time, and the text has no unit. */
+export function isBareSeconds(name: string, text: string): boolean {
+  const { value } = fromText(schemaAt(hotSettings, name.split(".")), `${text}s`, true);
+  return /^[\d.]+$/.test(text) && hotSettings.safeParse(withSetting({}, name, value)).success;
+}
+
 /** A value of `undefined` removes the setting, and also its section if that becomes empty. */
 export function withSetting(agreed: Sections, name: string, value: unknown): Sections {
   const [section = "", key = ""] = name.split(".");

@@ -1,10 +1,37 @@
 /** Reads for a guard or a hint. Such a read must neither fail its command nor delay it for long. */
 import type { BodyOf } from "../../../client/typed.ts";
-import { type ApiCall, callOk, type Target } from "../../base/api.ts";
+import { type ApiCall, callOk, problemIn, type Target } from "../../base/api.ts";
+import { CommandError } from "../../base/errors.ts";
 
 export const LOOK_UP_WITHIN_MS = 2_000;
 
 /** Returns undefined if the edge refuses the call, or does not answer in time. */
 export function lookUp<R>(target: Target, made: ApiCall<R>): Promise<BodyOf<R> | undefined> {
   return callOk(target, made, { timeoutMs: LOOK_UP_WITHIN_MS }).catch(() => undefined);
+}
+
+/** Adds a line to a refusal with one of these codes. `hint` is called only then, because it may need look-ups. */
+export async function withHint<T>(
+  answer: Promise<T>,
+  codes: readonly string[],
+  hint: () => Promise<string | undefined> | string | undefined,
+): Promise<T> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (!(error instanceof CommandError) || !codes.includes(problemIn(error).code ?? "")) throw error;
+    const line = await hint();
+    throw line ? new CommandError(`${error.message}\n  ${line}`, error.exitCode, error.body) : error;
+  }
+}
+
+/** The hint for a user who has forgotten `--namespace`. `found` are the records that have the name. */
+export function otherNamespaceHint(
+  name: string,
+  asked: string,
+  found: readonly { readonly namespace: string }[] = [],
+): string | undefined {
+  const namespaces = [...new Set(found.map(({ namespace }) => namespace))];
+  if (namespaces.length === 0 || namespaces.includes(asked)) return undefined;
+  return `For ${name}, add ${namespaces.map((each) => `--namespace ${each}`).join(" or ")}`;
 }

@@ -65,3 +65,12 @@ test("a split for a misspelt service is set, with a warning", async () => {
   const warning = expect.stringContaining("no cluster offers chekout (did you mean checkout?)");
   expect(await set({ chekout: ARMS })).toMatchObject({ hasWritten: true, messages: warning });
 });
+
+test.each([
+  ["gossip.interval", "500", "note: 500 is read as 500 seconds\n"],
+  ["gossip.interval", "500ms", ""],
+  ["gossip.fanout", "5", ""],
+])("config set %s %s names the unit only of a time without one", async (name, value, messages) => {
+  inForce({}, "file");
+  expect(await runGuarded(edge, "config", "set", name, value)).toMatchObject({ hasWritten: true, messages });
+});

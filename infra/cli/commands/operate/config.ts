@@ -14,6 +14,7 @@ import {
   CONFIG_KEY,
   changeableName,
   entriesOf,
+  isBareSeconds,
   lostEntries,
   parseSetting,
   type Sections,
@@ -84,6 +85,7 @@ function valueText({ value, unit }: Setting): string {
 async function change(typed: string, text: string | undefined, options: PreviewOptions): Promise<void> {
   const name = changeableName(typed);
   const value = text === undefined ? undefined : parseSetting(name, text);
+  if (text !== undefined && isBareSeconds(name, text)) progress(`note: ${text} is read as ${value} seconds`);
   const target = await resolveTarget(options, options.dryRun ? "viewer" : "admin");
   // No other setting moves clients, or has entries.
   if (name === SPLITS) {
@@ -132,9 +134,10 @@ function entryLosses(
   const all = quoted(JSON.stringify({ ...Object.fromEntries(lost), ...entriesOf(value) }));
   const edge = url === undefined || url === process.env.MPREG_URL ? "" : ` --url ${quoted(url)}`;
   const subject = `${name} would lose ${lost.length === 1 ? "the entry" : "the entries"} for ${names}`;
-  const cause =
-    value === undefined ? "the configuration file's value replaces all entries" : "a new value replaces all entries";
-  return [`${subject}, because ${cause}. To lose none, run ${mpregLine(`config set ${name} ${all}${edge}`, stateDir)}`];
+  const line = mpregLine(`config set ${name} ${all}${edge}`, stateDir);
+  if (value !== undefined) return [`${subject}, because a new value replaces all entries. To lose none, run ${line}`];
+  const remedy = lost.length > 1 ? `. To remove only some, leave them out of ${line}` : "";
+  return [`${subject}, because the configuration file's value would apply again${remedy}`];
 }
 
 /** Checks the new entries of `routing.splits`. An entry that is in force stays valid, so that it can be kept. */

@@ -1,9 +1,10 @@
 /** `mpreg canary`: moves a service's clients to a new version, and shows how that version compares with the old one. */
 import type { Command } from "commander";
 import type { Canary } from "../../../../client/sites.ts";
+import type { BodyOf } from "../../../../client/typed.ts";
 import { hasVersion } from "../../../../hub-core/base/input/version-range.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
-import { call, callOk, isTransient, type Target } from "../../../base/api.ts";
+import { type ApiCall, call, callOk, isTransient, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { namespaceFilter, namespaceOption } from "../../namespace-option.ts";
@@ -12,7 +13,7 @@ import { durationMs, spoken } from "../../parse-time.ts";
 import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
-import { lookUp } from "../look-up.ts";
+import { lookUp, otherNamespaceHint, withHint } from "../look-up.ts";
 
 interface CanaryOptions extends TargetOptions, Consent {
   readonly namespace?: string;
@@ -81,7 +82,7 @@ async function start(service: string, options: StartOptions): Promise<void> {
     ...(minRequests !== undefined && { min_requests: parseCount(minRequests) }),
     ...(slow !== undefined && { slow_ms: durationMs(slow, "--slow", { unit: "ms", leastMs: 1 }) }),
   };
-  const started = await callOk(await resolveTarget(options, "operator"), ({ api }) =>
+  const started = await change(await resolveTarget(options, "operator"), service, options, ({ api }) =>
     api.canaries[":service"].start.$post({ header: {}, param: { service }, json }),
   );
   print(options.json, started, () => [`Started. ${planOf(started)}`, headline(started)].join("\n"));
@@ -96,7 +97,7 @@ async function status(service: string | undefined, options: CanaryOptions): Prom
 
 async function stop(service: string, options: CanaryOptions & { readonly to?: string }): Promise<void> {
   const json = { namespace: options.namespace, version: options.to };
-  const stopped = await callOk(await resolveTarget(options, "operator"), ({ api }) =>
+  const stopped = await change(await resolveTarget(options, "operator"), service, options, ({ api }) =>
     api.canaries[":service"].stop.$post({ header: {}, param: { service }, json }),
   );
   print(options.json, stopped, () => details(stopped));
@@ -108,10 +109,17 @@ async function clear(service: string, options: CanaryOptions): Promise<void> {
   const target = await resolveTarget(options, "operator");
   const losses = await returningVersions(target, options.namespace ?? DEFAULT_NAMESPACE, service);
   await guard(losses, options, "Update or remove those clusters first");
-  const cleared = await callOk(target, ({ api }) =>
+  const cleared = await change(target, service, options, ({ api }) =>
     api.canaries[":service"].$delete({ header: {}, param: { service }, query }),
   );
   print(options.json, cleared, () => headline(cleared));
+}
+
+function change<R>(target: Target, service: string, options: CanaryOptions, made: ApiCall<R>): Promise<BodyOf<R>> {
+  return withHint(callOk(target, made), ["canary_unknown", "service_unknown"], async () => {
+    const page = await lookUp(target, ({ api }) => api.clusters.$get({ query: { service } }));
+    return otherNamespaceHint(service, options.namespace ?? DEFAULT_NAMESPACE, page?.clusters);
+  });
 }
 
 /** Lists the clusters from which only the ended canary keeps clients away. */
@@ -155,16 +163,22 @@ function planOf({ steps, every_ms }: Canary): string {
   return `The steps are ${steps.join(", ")} %, and each lasts at least ${spoken(every_ms)}.`;
 }
 
-function adviseOnStop({ service, stop_effect }: Canary): string {
-  const until = `until you start a canary again, or run mpreg canary clear ${service}.`;
+/** The arguments that name the canary in a command. */
+function named({ service, namespace }: Canary): string {
+  return namespace === DEFAULT_NAMESPACE ? service : `${service} --namespace ${namespace}`;
+}
+
+function adviseOnStop(canary: Canary): string {
+  const { stop_effect } = canary;
+  const until = `until you start a canary again, or run mpreg canary clear ${named(canary)}.`;
   if (stop_effect === "no_clients")
     return `It gets no clients ${until}\nThe exception is a request that no other cluster fits, for example by its tag or region.`;
-  const other = ` To stop another version, run mpreg canary stop ${service} --to VERSION.`;
+  const other = ` To stop another version, run mpreg canary stop ${named(canary)} --to VERSION.`;
   return `The stop is recorded, and lasts ${until}${stop_effect === "unmatched" ? other : ""}`;
 }
 
 function details(canary: Canary): string {
-  const { service, version, compared } = canary;
+  const { version, compared } = canary;
   const figures = table(
     [
       { title: "version", value: ({ name }) => name },
@@ -181,7 +195,7 @@ function details(canary: Canary): string {
     running: canary.next_step_at
       ? `${planOf(canary)} This one ends at ${canary.next_step_at} or later.`
       : planOf(canary),
-    promoted: `The canary ends when every cluster has this version. To return to the old one, run mpreg canary stop ${service}.`,
+    promoted: `The canary ends when every cluster has this version. To return to the old one, run mpreg canary stop ${named(canary)}.`,
     stopped: adviseOnStop(canary),
     cleared: "",
   }[canary.state];

@@ -17,7 +17,9 @@ test.each([
       { ...record(1), state: "down" },
       { ...record(2), state: "up" },
     ];
-    const hosts = [{ host: "shop.example", state, wanted: [record(2)], published: [record(last)], addresses }];
+    const hosts = [
+      { namespace: "default", host: "shop.example", state, wanted: [record(2)], published: [record(last)], addresses },
+    ];
     edge.says = () => [200, { hosts }];
     const { hasWritten, messages } = await runGuarded(edge, "dns", verb);
     expect([hasWritten, messages.split("\n")[0]]).toEqual([loss === "", loss && `warning: ${loss}`]);

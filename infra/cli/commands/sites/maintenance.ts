@@ -8,7 +8,9 @@ import { callOk, segment, type Target } from "../../../base/api.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+import { withHint } from "../look-up.ts";
 
+const NOT_A_SITE = "This command closes a site. To take one cluster out of service, use mpreg clusters maintenance";
 const RECHECKS = 10;
 const RECHECK_MS = 1_000;
 
@@ -32,7 +34,10 @@ async function turn(on: boolean, typed: string, options: TargetOptions & Consent
   if (on && site && !site.maintenance_since) await guard(otherHosts(site.hosts, host), options);
   if (!on && site?.maintenance_since) await recheck(target, site);
   const json = { namespace: (site ?? sites[0])?.namespace, host, on };
-  const answer = await callOk(target, ({ api }) => api.sites.maintenance.$post({ header: {}, json }));
+  const switched = callOk(target, ({ api }) => api.sites.maintenance.$post({ header: {}, json }));
+  const answer = await withHint(switched, ["site_unknown"], () =>
+    sites.length === 0 || !host.includes(".") ? NOT_A_SITE : undefined,
+  );
   // The next line of a script may stop the database.
   step(`the change reaches every visitor within ${Math.ceil(answer.spread_ms / 1_000)} s`);
   await sleep(answer.spread_ms);

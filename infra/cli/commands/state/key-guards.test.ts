@@ -48,6 +48,18 @@ test.each<[object, string[]]>([
   expect(await runGuarded(edge, "state", "put", "k", ...args)).toMatchObject({ hasWritten: true, messages: "" });
 });
 
+test.each([
+  [["shop/flags/closed", "flase"], false],
+  [["shop/flags/closed", "Open"], false],
+  [["shop/flags/closed", "open", "--as-text"], true],
+  [["shop/flags/closed", "off"], true],
+  [["shop/flags/banner", "Sale"], true],
+  [["shop/door", "open"], true],
+])("a new flag is guarded if its text seems false, but counts as true: %j", async (args, hasWritten) => {
+  edge.says = ({ method }) => (method === "GET" ? [404, { status: 404, code: "key_unknown" }] : [201, { key: "k" }]);
+  expect(await runGuarded(edge, "state", "put", ...args)).toMatchObject({ hasWritten });
+});
+
 test("a token that may not read the key still writes it", async () => {
   edge.says = ({ method }) => (method === "GET" ? [403, { status: 403, code: "forbidden" }] : [200, { key: "k" }]);
   expect(await runGuarded(edge, "state", "put", "k", "1")).toMatchObject({ hasWritten: true, messages: "" });

@@ -1,6 +1,7 @@
 /** Guards the writes and deletions of keys. */
 import type { Key } from "../../../../client/answers.ts";
 import { keyMethods } from "../../../../client/state.ts";
+import { editDistance } from "../../../../hub-core/base/config/edit-distance.ts";
 import { booleanIn } from "../../../../hub-core/base/input/boolean-text.ts";
 import { plainNumber } from "../../../../hub-core/base/json/exact-json.ts";
 import { typeChange } from "../../../../lib/losses.ts";
@@ -17,6 +18,7 @@ interface KeyChange extends Consent {
   readonly lease?: string | undefined;
   readonly fence?: string | undefined;
   readonly ifAbsent?: boolean | undefined;
+  readonly asText?: boolean | undefined;
 }
 
 /** Needs no quorum. Returns undefined if the key is absent or cannot be read, because the write reports any failure. */
@@ -28,13 +30,18 @@ export async function peek(target: Target, key: string, scope: string | undefine
 }
 
 export async function guardWrite(
+  key: string,
   before: PresentKey | undefined,
   value: unknown,
   change: KeyChange,
   moreLosses: readonly string[] = [],
 ): Promise<void> {
-  if (!before) return;
-  const { key, lease } = before;
+  if (!before) {
+    if (change.asText || !isFlag(key) || typeof value !== "string" || !seemsFalse(value)) return;
+    const loss = `${key} would hold the text ${value}, which an if counts as true`;
+    return guard([loss], change, "For a switch, write true or false. For a text, add --as-text");
+  }
+  const { lease } = before;
   const newType = change.ifAbsent ? null : typeChange(before.value, value);
   const leavesLease = lease && !change.ifAbsent && change.lease !== lease && !isHolder(before, change);
   const outcome = change.lease === undefined ? "would never expire" : "would move to another lease";
@@ -54,6 +61,18 @@ export async function guardDeletion(before: PresentKey | undefined, change: KeyC
 }
 
 export const LOCK_IS_LOST = "The holder of a lock would lose it, and another could start before the holder has stopped";
+
+/** A new key has no type yet, so only its name suggests that `state.flag` reads it. */
+export function isFlag(key: string): boolean {
+  return /(^|\/)flags?\//i.test(key);
+}
+
+/** A misspelt `false`, or a word with which people turn something off, or open a shop. */
+function seemsFalse(text: string): boolean {
+  const word = text.trim().toLowerCase();
+  if (booleanIn(text) !== undefined) return false;
+  return editDistance(word, "false") <= 1 || /^(open|disabled?|inactive|none|unset|off?|no?|f|0)$/.test(word);
+}
 
 /** A lock's holder names the lock's own key in its fence. */
 function isHolder({ key }: PresentKey, { fence }: KeyChange): boolean {

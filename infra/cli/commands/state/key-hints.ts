@@ -7,6 +7,7 @@ import { quoted } from "../../../base/quoted.ts";
 import { progress } from "../../output.ts";
 import { commandNamespace } from "../../project.ts";
 import { LOOK_UP_WITHIN_MS, lookUp } from "../look-up.ts";
+import { isFlag } from "./key-guards.ts";
 import { regionalScopes, scopeName } from "./scopes.ts";
 
 interface Place {
@@ -26,7 +27,7 @@ const PAGE = "200";
 const SHORTEST_MISSPELT = 5;
 
 /** Returns a sentence if the key or prefix is outside the folder's namespace. */
-export async function namespaceHint(key: string): Promise<string | undefined> {
+async function namespaceHint(key: string): Promise<string | undefined> {
   const namespace = await commandNamespace();
   if (namespace === undefined) return undefined;
   if (key === namespace || key.startsWith(`${namespace}/`) || key.startsWith("mpreg/")) return undefined;
@@ -62,7 +63,7 @@ export async function warnOfNewKey(target: Target, key: string, value: unknown, 
   if (similar) progress(`warning: ${key} is a new key. Did you mean ${similar}?`);
   if (storeOf(place) !== EVENTUAL && typeof value === "object" && value !== null && "type" in value && "op" in value)
     progress(`note: ${key} holds this object itself. An operation needs --consistency eventual.`);
-  if (!/(^|\/)flags?\//i.test(key)) return;
+  if (!isFlag(key)) return;
   if (!similar && storeOf(place).startsWith("region:"))
     progress(`warning: state.flag reads only global keys, so it does not see this ${key}.`);
   if (typeof value === "string" && value !== "" && booleanIn(value) === undefined)
@@ -92,7 +93,9 @@ function similarKey(key: string, place: Place, listed: readonly Listed[]): strin
   const own = storeOf(place);
   const found =
     listed.find((each) => each.key === key && each.store !== own) ??
-    listed.find((each) => each.key !== key && isNearMiss(key, each.key));
+    listed
+      .filter((each) => each.key !== key && isNearMiss(key, each.key))
+      .sort((a, b) => editDistance(key, a.key) - editDistance(key, b.key))[0];
   if (!found || found.store === own) return found?.key;
   if (found.store === EVENTUAL) return `${found.key} with --consistency eventual`;
   return `${found.key} with ${own === EVENTUAL ? "--consistency strong " : ""}--scope ${scopeName(found.store)}`;

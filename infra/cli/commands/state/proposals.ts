@@ -115,7 +115,7 @@ async function create(key: string, typed: string | undefined, options: CreateOpt
   const scope = scopeOf({ scope: body.group });
   const isOutside = await warnIfOutside(key);
   const shown = await peek(target, key, scope);
-  await guardWrite(shown, body.value, options, shown ? lossesBesides(shown, body.value, options) : []);
+  await guardWrite(key, shown, body.value, options, shown ? lossesBesides(shown, body.value, options) : []);
   const proposal = await callOk(target, ({ api }) => api.consensus.proposals.$post(input), UNTIL_DECIDED);
   print(options.json, proposal, () => {
     if (proposal.state === "rejected" || proposal.state === "expired") return outcome(proposal);

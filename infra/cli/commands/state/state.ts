@@ -13,6 +13,7 @@ import { describedValue, givenValue, type ValueOptions, withValue } from "../../
 import { print, progress } from "../../output.ts";
 import { wholeNumber } from "../../parse-number.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+import { withHint } from "../look-up.ts";
 import { scopeOf } from "../values.ts";
 import { guardDeletion, guardWrite, peek } from "./key-guards.ts";
 import { absenceHint, warnIfOutside, warnOfNewKey } from "./key-hints.ts";
@@ -116,8 +117,8 @@ async function put(key: string, typed: string | undefined, options: WriteOptions
   const next = isOperation ? (value as { readonly value?: unknown }).value : value;
   // The hubs refuse an operation of another type, and only a register's operation replaces the whole value.
   const isRegister = shown?.type === (isOperation ? value.type : "lww") && /^(lww|mv)$/.test(shown?.type ?? "");
-  if (isEventual ? isRegister && next !== undefined : shown?.consistency !== "eventual")
-    await guardWrite(shown, next, options);
+  if (!shown || (isEventual ? isRegister && next !== undefined : shown.consistency !== "eventual"))
+    await guardWrite(key, shown, next, options);
   let isNew = false;
   const keys = keysAt(target, (status) => (isNew = status === 201));
   const written = (await (isOperation ? keys.apply(key, value as never, write) : keys.put(key, value, write))) as Key;
@@ -153,24 +154,18 @@ function namesKind({ consistency, ifVersion, lease, fence }: WriteOptions): bool
   return (consistency ?? ifVersion ?? lease ?? fence) !== undefined;
 }
 
-function isAbsent(error: unknown): error is CommandError {
+function isAbsent(error: unknown): boolean {
   return problemIn(error).code === "key_unknown";
 }
 
 /** Adds the key that is probably meant to the message about an absent one. `--json` prints only the edge's answer. */
-async function hinted<T>(
+function hinted<T>(
   target: Target,
   key: string,
   place: Parameters<typeof absenceHint>[2] & Pick<TargetOptions, "json">,
   use: (keys: KeyMethods) => Promise<T>,
 ): Promise<T> {
-  try {
-    return await use(keysAt(target));
-  } catch (error) {
-    if (!isAbsent(error) || place.json) throw error;
-    const hint = await absenceHint(target, key, place);
-    throw hint ? new CommandError(`${error.message}\n  ${hint}`, error.exitCode, error.body) : error;
-  }
+  return withHint(use(keysAt(target)), place.json ? [] : ["key_unknown"], () => absenceHint(target, key, place));
 }
 
 async function writeOf(key: string, options: WriteOptions): Promise<PutOptions & { readonly target: Target }> {
