@@ -1,4 +1,4 @@
-/** Gives a command the values that its project's folder supplies, before its action runs. */
+/** Runs a command with the namespace that its project's folder supplies. */
 import type { Command, Option } from "commander";
 import { commandNamespace } from "./project.ts";
 
@@ -9,9 +9,12 @@ export function takesFolderNamespace(option: Option): Option {
   return option;
 }
 
+export function worksInOneNamespace(command: Command): boolean {
+  return command.options.some((option) => namespaceOptions.has(option));
+}
+
 export async function applyFolderDefaults(command: Command): Promise<void> {
-  if (!command.options.some((option) => namespaceOptions.has(option))) return;
-  if (command.getOptionValue("namespace") !== undefined) return;
+  if (!worksInOneNamespace(command) || command.getOptionValue("namespace") !== undefined) return;
   const namespace = await commandNamespace();
   if (namespace !== undefined) command.setOptionValueWithSource("namespace", namespace, "config");
 }

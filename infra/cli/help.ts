@@ -1,6 +1,6 @@
 /** The tree of commands as the help, the command reference and shell completion present it. */
 import type { Command } from "commander";
-import { EXAMPLES } from "./examples.ts";
+import { EXAMPLES, FIRST_DAY } from "./examples.ts";
 
 /** Visible subcommands, without commander's own `help`. */
 export function subcommandsOf(command: Command): Command[] {
@@ -31,7 +31,7 @@ export function examplesOf(command: Command): string[] {
 
 /** The text below the options. */
 export function helpFooter(command: Command): string {
-  const examples = command.parent ? examplesOf(command) : ["mpreg start", "mpreg init", "mpreg clusters --help"];
+  const examples = command.parent ? examplesOf(command) : FIRST_DAY;
   const implied = defaultSubcommand(command);
   return [
     ...(implied ? ["", `The default command is ${implied.name()}.`] : []),

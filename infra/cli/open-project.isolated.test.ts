@@ -27,7 +27,10 @@ function write(files: Readonly<Record<string, string>>): void {
 async function run(line: string): Promise<string> {
   const args = line.split(" ");
   let out = "";
-  vi.spyOn(process.stdout, "write").mockImplementation((text) => Boolean((out += String(text))));
+  vi.spyOn(process.stdout, "write").mockImplementation((text) => {
+    out += String(text);
+    return true;
+  });
   await openProject(args);
   await (await programFor(args)).parseAsync(args, { from: "user" });
   return out;
@@ -44,7 +47,10 @@ beforeEach(() => {
   process.chdir(join(top, "shop/src/pages"));
   for (const name of ["JWT_SECRET_KEY", "MPREG_URL", "MPREG_CONFIRM"]) vi.stubEnv(name, undefined);
   errors = "";
-  vi.spyOn(process.stderr, "write").mockImplementation((text) => Boolean((errors += String(text))));
+  vi.spyOn(process.stderr, "write").mockImplementation((text) => {
+    errors += String(text);
+    return true;
+  });
 });
 
 afterEach(() => {
@@ -174,6 +180,23 @@ test.each(["clusters", "sites", "incidents", "traffic", "requests", "canary", "d
     expect(edge.asked[0]?.url).not.toContain("namespace");
   },
 );
+
+test.each([
+  ["", "shop"],
+  ["namespace: billing, ", "billing"],
+])("an agent whose file has '%s' registers in %s", async (key, namespace) => {
+  const cluster = `{ ${key}id: a, place: Paris, endpoints: ["http://127.0.0.1:1"] }`;
+  writeFileSync("cluster.yaml", `cluster: ${cluster}\nservices: [{ name: web }]\n`);
+  const { registration } = JSON.parse(await run("agent --config cluster.yaml --dry-run --json"));
+  expect(registration.namespace).toBe(namespace);
+});
+
+test("register names an empty file, and a file without an id", async () => {
+  writeFileSync("a.yaml", "");
+  await expect(run("register --file a.yaml")).rejects.toThrow("a.yaml:1:1: the file is empty");
+  writeFileSync("a.yaml", "services: [{ name: web }]");
+  await expect(run("register --file a.yaml")).rejects.toThrow("a.yaml has no id");
+});
 
 test("only an agent's token is limited to the folder's namespace", async () => {
   const limitOf = async (flags: string): Promise<unknown> => JSON.parse(await run(`token --json ${flags}`)).namespaces;

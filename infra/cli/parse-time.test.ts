@@ -74,3 +74,20 @@ test("a duration has a unit, or the one that its flag is documented with", () =>
   for (const wrong of ["", "-5", "soon", "5 parsecs", "1h later", "1e99", "1.2.3"])
     expect(() => seconds(wrong)).toThrow(`--timeout ${wrong}`);
 });
+
+test("a refusal names the unit in which a bare number was read", () => {
+  expect(() => durationMs("30", "--ttl", { unit: "ms", leastMs: 1_000 })).toThrow(
+    "--ttl 30 is read as 30 milliseconds. Expected a time with its unit, 1s or more, such as 30s",
+  );
+  expect(() => durationMs("5000", "--wait", { unit: "s", mostMs: 600_000 })).toThrow(/5000 seconds.*such as 5000ms/);
+  expect(() => durationMs("5h", "--wait", { unit: "s", mostMs: 600_000 })).toThrow("as in 90s or 5m, up to 10m");
+});
+
+test("only a bare number of a few milliseconds gets a note", () => {
+  const written = vi.mocked(process.stderr.write);
+  for (const text of ["5ms", "5s", "0", "5000"]) durationMs(text, "--max-age", { unit: "ms" });
+  durationMs("5", "--timeout", { unit: "s" });
+  expect(written).not.toHaveBeenCalled();
+  expect(durationMs("5", "--max-age", { unit: "ms" })).toBe(5);
+  expect(written).toHaveBeenCalledWith(expect.stringContaining("read as 5 milliseconds. Write 5s"));
+});

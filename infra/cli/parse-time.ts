@@ -5,7 +5,7 @@ import { progress } from "./output.ts";
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 const HOUR_MS = 60 * MINUTE_MS;
-const DAY_MS = 24 * HOUR_MS;
+export const DAY_MS = 24 * HOUR_MS;
 export const FURTHEST_MS = 3_650 * DAY_MS;
 
 const UNITS: readonly (readonly [pattern: RegExp, ms: number])[] = [
@@ -22,23 +22,33 @@ interface DurationRule {
   readonly unit?: "ms" | "s";
   readonly leastMs?: number;
   readonly mostMs?: number;
+  /** A bare number of milliseconds below this was probably meant as seconds, and gets a note. The default is 1 s. */
+  readonly plausibleMs?: number;
 }
 
 /** Accepts forms such as `90s`, `5 min`, `1h30m` and `1,5 hours`, or a bare number in the flag's unit. */
-export function durationMs(text: string, flag: string, { unit, leastMs = 0, mostMs = Infinity }: DurationRule): number {
+export function durationMs(text: string, flag: string, rule: DurationRule): number {
+  const { unit, leastMs = 0, mostMs = Infinity, plausibleMs = SECOND_MS } = rule;
   const typed = text.trim().toLowerCase();
   const isBare = /^(\d+([.,]\d+)?|[.,]\d+)$/.test(typed);
   const ms = isBare ? Number(typed.replace(",", ".")) * (unit === "s" ? SECOND_MS : 1) : sumOf(typed);
-  const isUnitKnown = !isBare || unit !== undefined;
-  if (isUnitKnown && ms !== null && ms >= leastMs && ms <= mostMs) return Math.round(ms);
-  const form =
-    unit === undefined
-      ? "a number and its unit"
-      : `a number of ${unit === "s" ? "seconds" : "milliseconds"}, or with its unit`;
+  const reading = isBare && unit && `${flag} ${typed} is read as ${typed} ${unit === "s" ? "seconds" : "milliseconds"}`;
+  if ((!isBare || reading) && ms !== null && ms >= leastMs && ms <= mostMs) {
+    if (reading && unit === "ms" && ms > 0 && ms < plausibleMs)
+      progress(`note: ${reading}. Write ${typed}s if you mean seconds, or ${typed}ms to avoid this note`);
+    return Math.round(ms);
+  }
   const least = leastMs > 0 ? `, ${spoken(leastMs)} or more` : "";
   const range =
     mostMs === Infinity ? least : `, ${leastMs > 0 ? `from ${spoken(leastMs)} to` : "up to"} ${spoken(mostMs)}`;
-  throw usageError(`${flag} ${text}: ${form}, as in 90s, 5m or 12h${range}`);
+  const fits = (amount: number): boolean => amount >= leastMs && amount <= mostMs;
+  if (reading && ms !== null) {
+    const [meant, otherMs] = unit === "s" ? [`${typed}ms`, ms / SECOND_MS] : [`${typed}s`, ms * SECOND_MS];
+    throw usageError(`${reading}. Expected a time with its unit${range}${fits(otherMs) ? `, such as ${meant}` : ""}`);
+  }
+  const examples = ["90s", "5m", "12h"].filter((example) => fits(sumOf(example) ?? 0));
+  const listed = examples.join(", ").replace(/, (?=\w+$)/, " or ") || spoken(mostMs);
+  throw usageError(`${flag} ${text}: expected a number and its unit, as in ${listed}${range}`);
 }
 
 /** Adds up the parts of a duration such as `1h30m`. Returns null for invalid syntax. */

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
+import { commandTree, examplesOf, pathOf } from "./help.ts";
 import { PART_NAMES, programFor } from "./program.ts";
 
 test.each(PART_NAMES)("the help of %s fits 80 columns, and tells of options that only it has loaded", async (name) => {
@@ -19,11 +20,25 @@ test("the help of all names every command, in 80 columns", async () => {
   expect(help.split("\n").filter((line) => line.length > 80)).toEqual([]);
 });
 
-test("the help lists the commands of the federation before those of sites", async () => {
-  const help = (await programFor(["--help"])).helpInformation();
-  const names = help.match(/(?<=^ {2})[a-z][a-z-]+/gm) ?? [];
-  const landmarks = ["start", "deploy", "status", "route", "state", "backup", "init", "apply", "traffic"];
-  expect(names.filter((name) => landmarks.includes(name))).toEqual(landmarks);
+test("the first screen of the help has the commands of the README's first day", async () => {
+  const screen = (await programFor(["--help"])).helpInformation().split("\n").slice(0, 18).join("\n");
+  const names = screen.match(/(?<=^ {2})[a-z][a-z-]+/gm);
+  expect(names).toEqual(["init", "deploy", "register", "status", "clusters", "route", "state", "console"]);
+});
+
+test("the help and the examples show no time without its unit", async () => {
+  const programs = await Promise.all(PART_NAMES.map((name) => programFor([name])));
+  const faults = programs.flatMap(commandTree).flatMap((command) =>
+    command.options.flatMap(({ flags, long, description, defaultValue }) => {
+      const where = `${pathOf(command)} ${flags}`;
+      if (/<(ms|s|secs?|(milli)?seconds|minutes|duration)>/.test(flags)) return `${where} should be <time>`;
+      if (!/<(time|when)>/.test(flags)) return [];
+      const values = examplesOf(command).flatMap((line) => new RegExp(`${long} (\\S+)`).exec(line)?.[1] ?? []);
+      const shown = [description, defaultValue, ...values].join(" ");
+      return /(^|\s)[\d.]+([\s,)]|$)/.test(shown) ? `${where}: ${shown}` : [];
+    }),
+  );
+  expect(faults).toEqual([]);
 });
 
 test("the help of backup says that the file contains the secrets of sites", async () => {

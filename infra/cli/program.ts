@@ -20,9 +20,49 @@ interface Part {
   load(): Promise<(command: Command) => Command>;
 }
 
-/** Commands grouped by help heading. Each command also needs a line in examples.ts. */
+/** Commands grouped by help heading, beginning with those of the README. Each command also needs a line in examples.ts. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
-  "Run a federation": {
+  "Begin here": {
+    init: {
+      description: "Write the files for a Worker, a federation or a site.",
+      changes: true,
+      load: async () => (await import("./commands/setup/init.ts")).initCommand,
+    },
+    deploy: {
+      description: "Deploy a federation to Cloudflare, region by region.",
+      needsUnix: true,
+      changes: true,
+      load: async () => (await import("./commands/run/deploy.ts")).deployCommand,
+    },
+    register: {
+      description: "Register a copy of your service, which is called a cluster.",
+      changes: true,
+      load: async () => (await import("./commands/catalog/register.ts")).registerCommand,
+    },
+    status: {
+      description: "Show the health of hubs, clusters and regions.",
+      load: async () => (await import("./commands/observe/status.ts")).statusCommand,
+    },
+    clusters: {
+      description: "List, inspect, drain and remove clusters.",
+      changes: ["drain", "undrain", "check", "maintenance", "remove"],
+      load: async () => (await import("./commands/catalog/clusters.ts")).clustersCommand,
+    },
+    route: {
+      description: "Ask which cluster a client should use for a service.",
+      load: async () => (await import("./commands/catalog/route.ts")).routeCommand,
+    },
+    state: {
+      description: "Read, write, delete, list and watch keys and flags.",
+      changes: ["put", "delete"],
+      load: async () => (await import("./commands/state/state.ts")).stateCommand,
+    },
+    console: {
+      description: "Print a link that signs you in to the web console.",
+      load: async () => (await import("./commands/observe/console.ts")).consoleCommand,
+    },
+  },
+  "Run it on this machine": {
     start: {
       description: "Run a whole federation on this machine.",
       needsUnix: true,
@@ -35,120 +75,106 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
       changes: true,
       load: async () => (await import("./commands/run/stop.ts")).stopCommand,
     },
-    plan: {
-      description: "Show what a deployment needs and what it would cost.",
-      changes: true,
-      load: async () => (await import("./commands/run/plan.ts")).planCommand,
-    },
-    deploy: {
-      description: "Deploy a federation to Cloudflare, region by region.",
+    chaos: {
+      description: "Inject faults into the local planet.",
       needsUnix: true,
-      changes: true,
-      load: async () => (await import("./commands/run/deploy.ts")).deployCommand,
-    },
-    "start-node": {
-      description: "Run one hub as its own process.",
-      needsUnix: true,
-      changes: true,
-      load: async () => (await import("../../addons/servers/commands/start-node.ts")).startNodeCommand,
-    },
-    join: {
-      description: "Run one of your servers, or install it as a service.",
-      needsUnix: true,
-      changes: true,
-      load: async () => (await import("../../addons/servers/commands/join.ts")).joinCommand,
-    },
-    servers: {
-      description: "List, add, replace and remove your servers.",
-      changes: ["add", "replace", "remove", "ports", "authority"],
-      load: async () => (await import("../../addons/servers/commands/servers.ts")).serversCommand,
+      changes: ["cut", "heal", "slow", "loss", "kill", "start"],
+      load: async () => (await import("./commands/operate/chaos.ts")).chaosCommand,
     },
   },
-  Observe: {
-    status: {
-      description: "Show the health of hubs, clusters and regions.",
-      load: async () => (await import("./commands/observe/status.ts")).statusCommand,
-    },
-    console: {
-      description: "Print a link that signs you in to the web console.",
-      load: async () => (await import("./commands/observe/console.ts")).consoleCommand,
-    },
-    logs: {
-      description: "Print the recent log lines of hubs.",
-      load: async () => (await import("./commands/observe/logs.ts")).logsCommand,
-    },
-    watch: {
-      description: "Print changes of hubs and clusters as they happen.",
-      load: async () => (await import("./commands/observe/watch.ts")).watchCommand,
-    },
-    audit: {
-      description: "List who changed what, and when.",
-      load: async () => (await import("./commands/observe/audit.ts")).auditCommand,
-    },
-    topology: {
-      description: "Show the hubs and links of the routing graph.",
-      load: async () => (await import("./commands/observe/topology.ts")).topologyCommand,
-    },
-    verify: {
-      description: "Test a deployed federation from end to end.",
+  "Connect and release services": {
+    agent: {
+      description: "Keep a cluster registered while its services run.",
       changes: true,
-      load: async () => (await import("./commands/observe/verify.ts")).verifyCommand,
+      load: async () => (await import("./commands/catalog/agent.ts")).agentCommand,
     },
-    "network-test": {
-      description: "Test DNS, TCP, HTTP and WebSocket access to an edge.",
-      load: async () => (await import("./commands/observe/network-test.ts")).networkTestCommand,
-    },
-  },
-  "Catalog and routing": {
-    clusters: {
-      description: "List, inspect, drain and remove clusters.",
-      changes: ["drain", "undrain", "check", "maintenance", "remove"],
-      load: async () => (await import("./commands/catalog/clusters.ts")).clustersCommand,
+    expose: {
+      description: "Put a local port behind a service, through a tunnel.",
+      changes: true,
+      load: async () => (await import("../../addons/tunnels/commands/expose.ts")).exposeCommand,
     },
     services: {
       description: "List and inspect the services that clusters offer.",
       changes: ["promote"],
       load: async () => (await import("./commands/catalog/services.ts")).servicesCommand,
     },
-    hubs: {
-      description: "List and inspect hubs.",
-      changes: ["remove"],
-      load: async () => (await import("./commands/catalog/hubs.ts")).hubsCommand,
-    },
-    regions: {
-      description: "List regions, remove one, or add it again.",
-      changes: ["remove", "add"],
-      load: async () => (await import("./commands/catalog/regions.ts")).regionsCommand,
-    },
-    register: {
-      description: "Register a cluster and its services once.",
-      changes: true,
-      load: async () => (await import("./commands/catalog/register.ts")).registerCommand,
-    },
-    agent: {
-      description: "Keep a cluster registered while its services run.",
-      changes: true,
-      load: async () => (await import("./commands/catalog/agent.ts")).agentCommand,
-    },
-    route: {
-      description: "Ask which cluster a client should use for a service.",
-      load: async () => (await import("./commands/catalog/route.ts")).routeCommand,
-    },
-    replay: {
-      description: "Repeat a past route with its original catalog.",
-      load: async () => (await import("./commands/catalog/replay.ts")).replayCommand,
+    canary: {
+      description: "Move clients to a new version step by step, and stop if it is worse.",
+      changes: ["start", "stop", "clear"],
+      load: async () => (await import("./commands/sites/canary.ts")).canaryCommand,
     },
     simulate: {
       description: "Predict where clients go after a failure or a change.",
       load: async () => (await import("./commands/catalog/simulate.ts")).simulateCommand,
     },
   },
-  "Shared state": {
-    state: {
-      description: "Read, write, delete, list and watch keys.",
-      changes: ["put", "delete"],
-      load: async () => (await import("./commands/state/state.ts")).stateCommand,
+  "Watch traffic and get alerts": {
+    traffic: {
+      description: "Show requests, errors, latency and uptime.",
+      load: async () => (await import("./commands/sites/traffic.ts")).trafficCommand,
     },
+    requests: {
+      description: "List recent requests that failed, were retried or were slow.",
+      load: async () => (await import("./commands/sites/requests.ts")).requestsCommand,
+    },
+    incidents: {
+      description: "List what failed, when, who saw it and where clients went.",
+      changes: true,
+      load: async () => (await import("./commands/sites/incidents.ts")).incidentsCommand,
+    },
+    notifications: {
+      description: "List the alerts that were sent, or send a test message.",
+      changes: ["test"],
+      load: async () => (await import("./commands/sites/notifications.ts")).notificationsCommand,
+    },
+    watch: {
+      description: "Print changes of hubs and clusters as they happen.",
+      load: async () => (await import("./commands/observe/watch.ts")).watchCommand,
+    },
+    logs: {
+      description: "Print the recent log lines of hubs.",
+      load: async () => (await import("./commands/observe/logs.ts")).logsCommand,
+    },
+    audit: {
+      description: "List who changed what, and when.",
+      load: async () => (await import("./commands/observe/audit.ts")).auditCommand,
+    },
+    replay: {
+      description: "Repeat a past route with its original catalog.",
+      load: async () => (await import("./commands/catalog/replay.ts")).replayCommand,
+    },
+  },
+  "Declare services, alerts and sites in a file": {
+    apply: {
+      description: "Put a file of services, alerts and sites into effect.",
+      changes: true,
+      load: async () => (await import("./commands/sites/apply.ts")).applyCommand,
+    },
+    sites: {
+      description: "List hosts and services with their health.",
+      load: async () => (await import("./commands/sites/sites.ts")).sitesCommand,
+    },
+    rollback: {
+      description: "Return to an earlier version of the sites file.",
+      changes: true,
+      load: async () => (await import("./commands/sites/apply.ts")).rollbackCommand,
+    },
+    export: {
+      description: "Print what is applied as a sites file, without secrets.",
+      load: async () => (await import("./commands/sites/sites.ts")).exportCommand,
+    },
+    maintenance: {
+      description: "Turn a site's maintenance page on or off.",
+      changes: ["on", "off"],
+      load: async () => (await import("./commands/sites/maintenance.ts")).maintenanceCommand,
+    },
+    dns: {
+      description: "Show the public DNS records that the hubs keep, or pause their changes.",
+      changes: ["pause", "resume"],
+      load: async () => (await import("./commands/sites/dns.ts")).dnsCommand,
+    },
+  },
+  "Share locks and decisions": {
     lock: {
       description: "Run a command while holding a lock.",
       needsUnix: true,
@@ -166,11 +192,58 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
       load: async () => (await import("./commands/state/proposals.ts")).proposalsCommand,
     },
   },
-  Operate: {
+  "Check, update and remove a deployment": {
+    plan: {
+      description: "Show what a deployment needs and what it would cost.",
+      changes: true,
+      load: async () => (await import("./commands/run/plan.ts")).planCommand,
+    },
+    verify: {
+      description: "Test a deployed federation from end to end.",
+      changes: true,
+      load: async () => (await import("./commands/observe/verify.ts")).verifyCommand,
+    },
+    "rolling-update": {
+      description: "Update one region after another to a new build.",
+      needsUnix: true,
+      changes: true,
+      load: async () => (await import("./commands/operate/rolling-update.ts")).rollingUpdateCommand,
+    },
     config: {
       description: "Read and change settings while hubs run.",
       changes: ["set", "unset"],
       load: async () => (await import("./commands/operate/config.ts")).configCommand,
+    },
+    token: {
+      description: "Issue and revoke tokens for the API.",
+      changes: ["revoke", "unrevoke"],
+      load: async () => (await import("./commands/setup/token.ts")).tokenCommand,
+    },
+    "network-test": {
+      description: "Test DNS, TCP, HTTP and WebSocket access to an edge.",
+      load: async () => (await import("./commands/observe/network-test.ts")).networkTestCommand,
+    },
+    destroy: {
+      description: "Remove a deployment and its data from Cloudflare.",
+      needsUnix: true,
+      changes: true,
+      load: async () => (await import("./commands/operate/destroy.ts")).destroyCommand,
+    },
+  },
+  "Maintain hubs and regions": {
+    hubs: {
+      description: "List and inspect hubs.",
+      changes: ["remove"],
+      load: async () => (await import("./commands/catalog/hubs.ts")).hubsCommand,
+    },
+    regions: {
+      description: "List regions, remove one, or add it again.",
+      changes: ["remove", "add"],
+      load: async () => (await import("./commands/catalog/regions.ts")).regionsCommand,
+    },
+    topology: {
+      description: "Show the hubs and links of the routing graph.",
+      load: async () => (await import("./commands/observe/topology.ts")).topologyCommand,
     },
     drain: {
       description: "Move clusters and leadership off a hub or a region.",
@@ -187,12 +260,8 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
       changes: true,
       load: async () => (await import("./commands/operate/shutdown.ts")).shutdownCommand,
     },
-    "rolling-update": {
-      description: "Update one region after another to a new build.",
-      needsUnix: true,
-      changes: true,
-      load: async () => (await import("./commands/operate/rolling-update.ts")).rollingUpdateCommand,
-    },
+  },
+  "Back up and recover": {
     backup: {
       description: "Save keys, clusters, ballots, federation decisions, and sites with their secrets to a file.",
       changes: true,
@@ -203,110 +272,47 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
       changes: true,
       load: async () => (await import("./commands/operate/backup.ts")).restoreCommand,
     },
-    "keep-log": {
-      description: "Repair a group that has two logs, or has lost its disks.",
-      changes: true,
-      load: async () => (await import("./commands/operate/keep-log.ts")).keepLogCommand,
-    },
     "dr-drill": {
       description: "Test a backup by restoring it into a new local planet.",
       needsUnix: true,
       changes: true,
       load: async () => (await import("./commands/operate/dr-drill.ts")).drillCommand,
     },
-    chaos: {
-      description: "Inject faults into the local planet.",
+    "keep-log": {
+      description: "Repair a group that has two logs, or has lost its disks.",
+      changes: true,
+      load: async () => (await import("./commands/operate/keep-log.ts")).keepLogCommand,
+    },
+  },
+  "Run hubs on your own servers": {
+    servers: {
+      description: "List, add, replace and remove your servers.",
+      changes: ["add", "replace", "remove", "ports", "authority"],
+      load: async () => (await import("../../addons/servers/commands/servers.ts")).serversCommand,
+    },
+    join: {
+      description: "Run one of your servers, or install it as a service.",
       needsUnix: true,
-      changes: ["cut", "heal", "slow", "loss", "kill", "start"],
-      load: async () => (await import("./commands/operate/chaos.ts")).chaosCommand,
+      changes: true,
+      load: async () => (await import("../../addons/servers/commands/join.ts")).joinCommand,
     },
-    destroy: {
-      description: "Remove a deployment and its data from Cloudflare.",
+    "start-node": {
+      description: "Run one hub as its own process.",
       needsUnix: true,
       changes: true,
-      load: async () => (await import("./commands/operate/destroy.ts")).destroyCommand,
-    },
-  },
-  "Sites, in the order of use": {
-    init: {
-      description: "Write the files for a Worker, a federation or a site into this folder.",
-      changes: true,
-      load: async () => (await import("./commands/setup/init.ts")).initCommand,
-    },
-    apply: {
-      description: "Put a sites file into effect.",
-      changes: true,
-      load: async () => (await import("./commands/sites/apply.ts")).applyCommand,
-    },
-    sites: {
-      description: "List hosts and services with their health.",
-      load: async () => (await import("./commands/sites/sites.ts")).sitesCommand,
-    },
-    maintenance: {
-      description: "Turn a site's maintenance page on or off.",
-      changes: ["on", "off"],
-      load: async () => (await import("./commands/sites/maintenance.ts")).maintenanceCommand,
-    },
-    rollback: {
-      description: "Return to an earlier version of the sites file.",
-      changes: true,
-      load: async () => (await import("./commands/sites/apply.ts")).rollbackCommand,
-    },
-  },
-  "More about sites": {
-    traffic: {
-      description: "Show requests, errors, latency and uptime.",
-      load: async () => (await import("./commands/sites/traffic.ts")).trafficCommand,
-    },
-    requests: {
-      description: "List recent requests that failed, were retried or were slow.",
-      load: async () => (await import("./commands/sites/requests.ts")).requestsCommand,
-    },
-    incidents: {
-      description: "List what failed, when, who saw it and where clients went.",
-      changes: true,
-      load: async () => (await import("./commands/sites/incidents.ts")).incidentsCommand,
-    },
-    dns: {
-      description: "Show the public DNS records that the hubs keep, or pause their changes.",
-      changes: ["pause", "resume"],
-      load: async () => (await import("./commands/sites/dns.ts")).dnsCommand,
-    },
-    notifications: {
-      description: "List deliveries of notifications, or send a test message.",
-      changes: ["test"],
-      load: async () => (await import("./commands/sites/notifications.ts")).notificationsCommand,
-    },
-    canary: {
-      description: "Move clients to a new version step by step, and stop if it is worse.",
-      changes: ["start", "stop", "clear"],
-      load: async () => (await import("./commands/sites/canary.ts")).canaryCommand,
-    },
-    expose: {
-      description: "Put a local port behind a service, through a tunnel.",
-      changes: true,
-      load: async () => (await import("../../addons/tunnels/commands/expose.ts")).exposeCommand,
-    },
-    export: {
-      description: "Print what is applied as a sites file, without secrets.",
-      load: async () => (await import("./commands/sites/sites.ts")).exportCommand,
-    },
-  },
-  "Set up": {
-    "validate-config": {
-      description: "Check node, federation, cluster and sites files.",
-      load: async () => (await import("./commands/setup/validate-config.ts")).validateConfigCommand,
-    },
-    token: {
-      description: "Issue and revoke tokens for the API.",
-      changes: ["revoke", "unrevoke"],
-      load: async () => (await import("./commands/setup/token.ts")).tokenCommand,
+      load: async () => (await import("../../addons/servers/commands/start-node.ts")).startNodeCommand,
     },
     "rotate-key": {
       description: "Change the secret of your servers, or a local planet's peer key.",
       needsUnix: true,
       changes: true,
       load: async () => (await import("../../addons/servers/commands/rotate-key.ts")).rotateKeyCommand,
+    },
+  },
+  Tools: {
+    "validate-config": {
+      description: "Check node, federation, cluster and sites files.",
+      load: async () => (await import("./commands/setup/validate-config.ts")).validateConfigCommand,
     },
     completion: {
       description: "Print a completion script for bash, zsh or fish.",
@@ -331,8 +337,9 @@ export async function programFor(args: readonly string[]): Promise<Command> {
   const program = new Command("mpreg")
     .description("Run a federation of hubs that routes clients to the nearest healthy cluster.")
     .configureHelp({ subcommandTerm: (command) => command.name() })
-    .hook("preAction", (_, command) => applyFolderDefaults(command))
-    .version(version);
+    .hook("preAction", (_, command) => applyFolderDefaults(command));
+  // `canary start web --version 2` would otherwise print our version, and exit with 0.
+  if (!args.some((arg, i) => i > 0 && arg === "--version" && /^[^-]/.test(args[i + 1] ?? ""))) program.version(version);
   const wanted = args[0] === "help" ? args[1] : args[0];
   for (const [heading, parts] of Object.entries(PARTS)) {
     for (const [name, { description, needsUnix, changes, load }] of Object.entries(parts)) {
@@ -344,7 +351,7 @@ export async function programFor(args: readonly string[]): Promise<Command> {
       if (needsUnix) command.hook("preAction", refuseOnWindows);
     }
   }
-  program.commandsGroup("Set up:").helpCommand("help [command]", "Show the help of a command.");
+  program.commandsGroup("Tools:").helpCommand("help [command]", "Show the help of a command.");
   return withHelp(program, args);
 }
 
@@ -361,12 +368,15 @@ function refuseOnWindows(command: Command): void {
 
 /** Adds help hints to usage errors, and stops commander from exiting with its own code 1. */
 function withHelp(command: Command, args: readonly string[]): Command {
-  command.exitOverride().showHelpAfterError(`(see ${pathOf(command)} --help)`);
+  command
+    .exitOverride()
+    .showSuggestionAfterError(false)
+    .showHelpAfterError(`(see ${pathOf(command)} --help)`);
   command.addHelpText("after", () => helpFooter(command));
   if (command.parent && command.commands.length > 0)
     command.helpCommand("help [command]", "Show the help of a command.");
   command.configureOutput({
-    outputError: (message, write) => write(visibleText(`${message}${usageAdvice(message, command, args)}`)),
+    outputError: (message, write) => write(visibleText(usageAdvice(message, command, args))),
   });
   for (const option of command.options) takeAnyCase(option);
   for (const sub of command.commands) withHelp(sub, args);

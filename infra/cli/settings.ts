@@ -3,7 +3,8 @@
 import type { HubSettings } from "../../client/answers.ts";
 import { fromText } from "../../hub-core/base/config/from-text.ts";
 import { hotSettings } from "../../hub-core/base/config/hot-settings.ts";
-import { knownKeys, schemaAt } from "../../hub-core/base/config/schema-walk.ts";
+import { bareSchema, knownKeys, schemaAt } from "../../hub-core/base/config/schema-walk.ts";
+import { unitOf } from "../../hub-core/base/config/units.ts";
 import { unified } from "../../hub-core/base/input/names.ts";
 import { plainNumber } from "../../hub-core/base/json/exact-json.ts";
 import { usageError } from "../base/errors.ts";
@@ -74,11 +75,14 @@ export function changeableName(typed: string): string {
 /** Accepts what the file accepts, such as `500ms` for 0.5 seconds. */
 export function parseSetting(name: string, text: string): unknown {
   const path = name.split(".");
-  const { value } = fromText(schemaAt(hotSettings, path), text, true);
+  const schema = schemaAt(hotSettings, path);
+  const { value } = fromText(schema, text, true);
   const { error } = hotSettings.safeParse(withSetting({}, name, value));
   if (!error) return value;
   const reasons = error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
-  throw usageError([`${name} cannot be ${text}`, ...reasons].join("\n  "));
+  const unit = schema && unitOf(bareSchema(schema));
+  const units = unit ? [`These limits are in ${unit}, and so is a number without a unit`] : [];
+  throw usageError([`${name} cannot be ${text}`, ...reasons, ...units].join("\n  "));
 }
 
 /** True if the setting is a time, and the text has no unit. */

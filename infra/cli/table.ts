@@ -1,4 +1,5 @@
 /** Formats tables to fit the terminal, first by dropping optional columns and then by narrowing the widest. */
+import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
 import { stringWidth } from "./string-width.cjs";
 import { visibleLine } from "./visible.ts";
 
@@ -38,6 +39,16 @@ export function longTable<Row>(
   if (!process.stdout.isTTY || rows.length <= MOST_ROWS) return table(columns, rows, width);
   const more = `and ${rows.length - MOST_ROWS} more. To see all, add | less`;
   return `${table(columns, rows.slice(0, MOST_ROWS), width)}\n${more}`;
+}
+
+interface InNamespace {
+  readonly namespace: string;
+}
+
+/** The column of a list whose rows may be in several namespaces. It is left out while all are in `default`. */
+export function namespaceColumn(rows: readonly InNamespace[]): Column<InNamespace>[] {
+  const isPlain = rows.every(({ namespace }) => namespace === DEFAULT_NAMESPACE);
+  return isPlain ? [] : [{ title: "namespace", value: ({ namespace }) => namespace }];
 }
 
 /** One line for each property of a single thing. Properties without a value are left out. */

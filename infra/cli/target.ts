@@ -86,7 +86,19 @@ export function withTarget(command: Command, region = "ask this region's edge of
     .addOption(jsonOption());
 }
 
+let last: Target | undefined;
+
 export async function resolveTarget(options: TargetOptions, role: Role): Promise<Target> {
+  last = await findTarget(options, role);
+  return last;
+}
+
+/** The target of the running command, for a look-up that explains its failure. */
+export function lastTarget(): Target | undefined {
+  return last;
+}
+
+async function findTarget(options: TargetOptions, role: Role): Promise<Target> {
   const { url, token: given = null } = options;
   if (url === WRANGLER_DEV) return (await import("./wrangler-dev.ts")).developmentTarget();
   if (await addressesServers(options)) {

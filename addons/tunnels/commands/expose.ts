@@ -106,8 +106,12 @@ async function whereToVisit(
   if (listed.status === 403) return `the sites of the service ${service} will lead here`;
   if (!listed.ok) throw problemError(listed);
   const hosts = listed.body.sites.flatMap((site) => (site.service === service ? site.hosts : []));
-  if (hosts.length === 0)
-    return `no site has the service ${service} yet. To get visitors, add --host ${service}.localhost, or apply a sites file`;
+  if (hosts.length === 0) {
+    // `--host` is refused once the namespace declares anything else.
+    const isEmpty = listed.body.sites.length + listed.body.services.length === 0;
+    const site = isEmpty ? `add --host ${service}.localhost` : "add a site to the namespace's sites file";
+    return `your Worker reaches this port with mpreg.fetch("${service}", request) in the namespace ${namespace}. To visit it under a host name instead, ${site}`;
+  }
   const { protocol, port } = new URL(target.url);
   return `visit ${hosts.map((host) => `${protocol}//${host}${port && `:${port}`}`).join(" or ")}`;
 }

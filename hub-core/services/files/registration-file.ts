@@ -80,6 +80,9 @@ function keysIn(text: string, wanted: readonly string[]): string[] {
 
 function readApiBody(text: string, env: Environment): Parsed<unknown> {
   const source = readYaml(text, env, apiBody);
+  // The edge would refuse an empty file, a list or a text without naming the file.
+  if (typeof source.value !== "object" || source.value === null || Array.isArray(source.value))
+    return readFile(text, env, "cluster", wholeFile, [], () => []);
   const origin = { source, overrides: [] };
   const issues = apiBody.safeParse(source.value).error?.issues.flatMap(unknownKeysIn) ?? [];
   const errors = [

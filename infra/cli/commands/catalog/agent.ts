@@ -6,7 +6,6 @@ import { followKubernetes } from "../../../../addons/kubernetes/controller.ts";
 import { ProblemError, UnreachableError } from "../../../../client/errors.ts";
 import { REDACTED } from "../../../../hub-core/base/config/config-error.ts";
 import { formatError } from "../../../../hub-core/base/config/index.ts";
-import { idSchema } from "../../../../hub-core/base/input/schemas.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import type { Coordinates } from "../../../../hub-core/base/types.ts";
 import { type ClusterFile, parseClusterFile } from "../../../../hub-core/services/files/cluster-file.ts";
@@ -21,9 +20,10 @@ import { CommandError, usageError } from "../../../base/errors.ts";
 import { readText } from "../../../base/runtime/files.ts";
 import { readFederationState } from "../../../local/federation-state.ts";
 import { listenAt } from "../../listen-address.ts";
+import { namespaceOption } from "../../namespace-option.ts";
 import { print, printLine, progress } from "../../output.ts";
 import { separateNames } from "../../parse-name.ts";
-import { placeFlag } from "../../parse-place.ts";
+import { placeFlag, placeNote } from "../../parse-place.ts";
 import { claimDaemonSignals, onStopSignal } from "../../stop-signals.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { edgeUrl } from "../../web-address.ts";
@@ -62,7 +62,7 @@ export function agentCommand(command: Command): Command {
     .option("--edges <urls>", "edges to fail over between, separated by commas, the preferred first", separateNames)
     .option("--token-file <file>", "read the token from this file, again for each connection")
     .option("--place <place>", "without --config, where the agent runs: a city, an airport or a cloud region")
-    .option("--namespace <name>", "without --config, the namespace to work in")
+    .addOption(namespaceOption("without --config, the namespace to work in"))
     .option("--health-port <port>", "answer 200 on this port while the agent is ready, and 503 otherwise")
     .option("--dry-run", "check the services once, and print what would be registered");
   return withTarget(command).action(run);
@@ -106,12 +106,15 @@ async function kubernetesPart(
   });
 }
 
-async function run(options: AgentCommandOptions): Promise<void> {
+async function run(options: AgentCommandOptions, command: Command): Promise<void> {
   if (PART_FLAGS.every((flag) => options[flag] === undefined))
     throw usageError(`the agent has nothing to do: give ${PART_FLAGS.map((flag) => `--${flag}`).join(" or ")}`);
   if (options.kubeconfig !== undefined && options.kubernetes === undefined)
     throw usageError("--kubeconfig has no effect without --kubernetes");
-  const file = options.config === undefined ? null : await readClusterFile(options);
+  const file =
+    options.config === undefined
+      ? null
+      : await readClusterFile(options, command.getOptionValueSource("namespace") === "cli");
   if (options.dryRun) {
     if (file === null) throw usageError("--dry-run shows what a cluster file would register: give --config");
     return preview(file, options);
@@ -123,6 +126,9 @@ export async function runAgent(file: ClusterFile | null, options: AgentCommandOp
   const stop = new AbortController();
   const signals = claimDaemonSignals();
   const context = await contextOf(file, options, stop.signal);
+  const place = options.place === undefined ? file?.place : placeFlag(options.place);
+  const note = place && placeNote(place);
+  if (note) progress(note);
   onStopSignal(
     () => stop.abort(),
     () => process.exit(1),
@@ -159,12 +165,17 @@ export async function runAgent(file: ClusterFile | null, options: AgentCommandOp
   }
 }
 
-async function readClusterFile({ config = "", place, namespace }: AgentCommandOptions): Promise<ClusterFile> {
-  if (place !== undefined || namespace !== undefined)
+async function readClusterFile(
+  { config = "", place, namespace }: AgentCommandOptions,
+  isNamespaceTyped: boolean,
+): Promise<ClusterFile> {
+  if (place !== undefined || isNamespaceTyped)
     throw usageError(`--place and --namespace do not go with --config: set them under "cluster" in ${config}`);
   const parsed = parseClusterFile(await readText(config), process.env);
-  if (parsed.ok) return parsed.value;
-  throw usageError(parsed.errors.map((error) => formatError(error, config)).join("\n"));
+  if (!parsed.ok) throw usageError(parsed.errors.map((error) => formatError(error, config)).join("\n"));
+  const { registration } = parsed.value;
+  if (namespace === undefined || registration.namespace !== undefined) return parsed.value;
+  return { ...parsed.value, registration: { ...registration, namespace } };
 }
 
 async function contextOf(
@@ -173,14 +184,12 @@ async function contextOf(
   stop: AbortSignal,
 ): Promise<AgentContext> {
   const cluster = (file?.registration ?? {}) as { readonly coordinates?: Coordinates; readonly namespace?: string };
-  const fault = idSchema.optional().safeParse(options.namespace).error?.issues[0];
-  if (fault) throw usageError(`--namespace ${options.namespace} is not valid. Expected ${fault.message}`);
   const named =
     options.edges?.map((url) => edgeUrl(url, "--edges")) ??
     (options.url === undefined ? (file?.edges ?? []) : [options.url]);
   return {
     coordinates: options.place === undefined ? (cluster.coordinates ?? null) : placeFlag(options.place).coordinates,
-    namespace: options.namespace ?? cluster.namespace ?? null,
+    namespace: cluster.namespace ?? options.namespace ?? null,
     edges: named.length > 0 ? named : [(await resolveTarget(options, "operator")).url],
     token: tokenOf(file, options, named.length > 0),
     log: (event, line, fields = {}) => {

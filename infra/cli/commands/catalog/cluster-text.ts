@@ -4,7 +4,7 @@ import type { Cluster } from "../../../../client/answers.ts";
 import { byLabel } from "../../../../hub-core/base/cluster-labels.ts";
 import { sickState, sickText } from "../../../../hub-core/services/passive-health/text.ts";
 import { spoken } from "../../parse-time.ts";
-import { longTable, percent, properties, table } from "../../table.ts";
+import { longTable, namespaceColumn, percent, properties, table } from "../../table.ts";
 import { visibleLine } from "../../visible.ts";
 import { shortValue } from "../values.ts";
 import { OFFER_COLUMNS } from "./services.ts";
@@ -20,6 +20,8 @@ export function clusterTable(clusters: readonly Cluster[]): string {
       { title: "load", value: (one) => percent(one.load), align: "right" },
       { title: "hub", value: (one) => one.hub_id, spare: 1 },
       { title: "services", value: (one) => one.services.map(({ name }) => name).join(",") },
+      // It comes last, so that scripts find the released columns in their places.
+      ...namespaceColumn(clusters),
     ],
     clusters,
   );

@@ -27,7 +27,7 @@ import { separateNames } from "../../parse-name.ts";
 import { coordinates, wholeNumber } from "../../parse-number.ts";
 import { placeFlag } from "../../parse-place.ts";
 import { type OfferedService, offeredService, SERVICE_FORM } from "../../parse-service.ts";
-import { durationMs } from "../../parse-time.ts";
+import { DAY_MS, durationMs, spoken } from "../../parse-time.ts";
 import { mpregLine } from "../../shell.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { webAddress } from "../../web-address.ts";
@@ -54,6 +54,9 @@ interface RegisterOptions extends TargetOptions, Consent {
 }
 
 const USUAL_INTERVAL_MS = 5_000;
+/** These are the edge's limits. Its refusal would name neither the flag nor the unit. */
+const TTL = { unit: "ms", leastMs: 1_000, mostMs: DAY_MS, plausibleMs: 5_000 } as const;
+const INTERVAL = { unit: "ms", leastMs: 500, mostMs: DAY_MS } as const;
 
 const several = (value: string, previous: string[]): string[] => [...previous, value];
 
@@ -84,10 +87,10 @@ export function registerCommand(command: Command): Command {
     )
     .option("--health-url <url>", "the URL that the hub checks, instead of --check")
     .option(
-      "--health-interval <ms>",
-      `time between checks (default: the federation's interval with --check, and ${USUAL_INTERVAL_MS} with --health-url)`,
+      "--health-interval <time>",
+      `time between checks, such as 10s (default: the federation's interval with --check, and ${spoken(USUAL_INTERVAL_MS)} with --health-url)`,
     )
-    .option("--ttl <ms>", "mark the cluster critical after this time without a heartbeat")
+    .option("--ttl <time>", "mark the cluster critical after this time without a heartbeat, such as 30s")
     .option("--deregister-after <time>", "remove the cluster after this much downtime, as in 12h, or never");
   return withTarget(command).action(register);
 }
@@ -159,9 +162,12 @@ type Flags = Omit<RegisterOptions, keyof TargetOptions>;
 
 /** Builds the registration body from flags alone. */
 export function fromFlags(options: Flags): Record<string, unknown> {
-  if (options.id === undefined || options.endpoint.length === 0 || options.service.length === 0) {
-    throw usageError("give --file, or --id with at least one --endpoint and one --service");
-  }
+  const missing = [
+    options.id === undefined && "--id NAME, a name of your choice for this copy, such as checkout-dublin",
+    options.service.length === 0 && "--service NAME, the name under which clients ask for it",
+    options.endpoint.length === 0 && "--endpoint URL, the address of your application (--url is that of MPREG)",
+  ].filter((flag) => flag !== false);
+  if (missing.length > 0) throw usageError(["register needs --file, or also:", ...missing].join("\n  "));
   return replacing({}, options);
 }
 
@@ -201,7 +207,7 @@ function replacing(body: Registration, options: Flags): Record<string, unknown> 
     ...(options.service.length === 0 ? {} : { services: options.service.flatMap(separateServices).map(service) }),
     ...(check === undefined ? {} : { health_check: check }),
     ...withRouting(body.metadata, options),
-    ...(ttl === undefined ? {} : { ttl_ms: durationMs(ttl, "--ttl", { unit: "ms" }) }),
+    ...(ttl === undefined ? {} : { ttl_ms: durationMs(ttl, "--ttl", TTL) }),
     ...(deregisterAfter === undefined ? {} : { deregister_after_ms: downtimeMs(deregisterAfter) }),
   };
 }
@@ -246,9 +252,7 @@ function downtimeMs(text: string): number {
 function healthCheck(written: unknown, endpoints: unknown, { check, healthUrl, healthInterval }: Flags): unknown {
   const before = typeof written === "object" && written !== null ? written : undefined;
   const interval =
-    healthInterval === undefined
-      ? {}
-      : { interval_ms: durationMs(healthInterval, "--health-interval", { unit: "ms" }) };
+    healthInterval === undefined ? {} : { interval_ms: durationMs(healthInterval, "--health-interval", INTERVAL) };
   const urls = Array.isArray(endpoints) ? endpoints.flatMap((each) => (URL.canParse(each?.url) ? [each.url] : [])) : [];
   if (check !== undefined) {
     if (healthUrl !== undefined) throw usageError("--check and --health-url both say what to check: keep one");

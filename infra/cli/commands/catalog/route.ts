@@ -55,7 +55,7 @@ export function routeCommand(command: Command): Command {
     .option("--exclude <ids>", "clusters to avoid, separated by commas")
     .option("--sticky <key>", "the same key goes to the same cluster")
     .option("--limit <n>", "the most clusters to return")
-    .option("--max-age <ms>", "fail if the catalog is older than this")
+    .option("--max-age <time>", "fail if the catalog is older than this, such as 2s")
     .addOption(
       new Option("--strategy <strategy>", "how to rank the clusters").choices([
         "best",

@@ -1,9 +1,9 @@
 /** `mpreg services`: what the clusters offer. */
 import type { Command } from "commander";
 import type { Cluster, ServiceDetail, ServicePage } from "../../../../client/answers.ts";
-import { allServices, recordOf, warnIfPartial } from "../../catalog.ts";
+import { allClusters, allServices, recordOf, warnIfPartial } from "../../catalog.ts";
 import { print } from "../../output.ts";
-import { type Column, longTable, percent, table } from "../../table.ts";
+import { type Column, longTable, namespaceColumn, percent, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { activeParagraph, activeServices } from "../active-clusters.ts";
 import { promoteCommand } from "./promote.ts";
@@ -13,6 +13,7 @@ type Service = ServicePage["services"][number];
 type Totals = Omit<ServiceDetail["by_region"][number], "region">;
 /** A service at one cluster. */
 type Offer = Omit<Cluster["services"][number], "name">;
+type NamedOffer = Pick<Cluster["services"][number], "name" | "healthy"> & Pick<Cluster, "namespace">;
 
 const USAGE_COLUMNS: readonly Column<Usage>[] = [
   { title: "capacity", value: ({ capacity }) => capacity ?? "no limit", align: "right" },
@@ -46,8 +47,11 @@ async function list(options: TargetOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
   const services = await allServices(target);
   const active = options.json ? [] : await activeServices(target);
+  // The list of services has no namespaces, so they come from the clusters.
+  const clusters = options.json || services.length === 0 ? [] : await allClusters(target).catch(() => []);
+  const offers = clusters.flatMap(({ namespace, services }) => services.map((offer) => ({ ...offer, namespace })));
   print(options.json, { services }, () =>
-    [services.length === 0 ? "no services" : serviceTable(services), ...activeParagraph(active)].join("\n\n"),
+    [services.length === 0 ? "no services" : serviceTable(services, offers), ...activeParagraph(active)].join("\n\n"),
   );
 }
 
@@ -64,7 +68,10 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
   const active = options.json ? [] : await activeServices(target);
   print(options.json, service, () =>
     [
-      serviceTable([service]),
+      serviceTable(
+        [service],
+        service.offered_by.map((offer) => ({ ...offer, name: service.name })),
+      ),
       ...activeParagraph(active.filter((one) => one.service === service.name)),
       table([{ title: "region", value: (one) => one.region }, ...TOTAL_COLUMNS], service.by_region),
       longTable(
@@ -73,6 +80,7 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
           { title: "region", value: (one) => one.region },
           { title: "state", value: (one) => one.state },
           ...OFFER_COLUMNS,
+          ...namespaceColumn(service.offered_by),
         ],
         service.offered_by,
       ),
@@ -80,13 +88,28 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
   );
 }
 
-function serviceTable(services: readonly Service[]): string {
+function serviceTable(services: readonly Service[], offers: readonly NamedOffer[]): string {
+  const byName = Map.groupBy(offers, ({ name }) => name);
+  const namespaces = namespaceColumn(offers).map(
+    (column): Column<Service> => ({ ...column, value: ({ name }) => namespacesOf(byName.get(name) ?? []) }),
+  );
   return longTable(
     [
       { title: "service", value: (one) => one.name },
       ...TOTAL_COLUMNS,
       { title: "regions", value: (one) => one.regions.join(",") },
+      ...namespaces,
     ],
     services,
   );
+}
+
+/** Totals count all namespaces, so each of several gets its own count of healthy clusters. */
+function namespacesOf(offers: readonly NamedOffer[]): string | undefined {
+  const groups = [...Map.groupBy(offers, ({ namespace }) => namespace)];
+  if (groups.length <= 1) return groups[0]?.[0];
+  return groups
+    .map(([namespace, own]) => `${namespace} ${own.filter(({ healthy }) => healthy).length}/${own.length}`)
+    .sort()
+    .join(", ");
 }

@@ -46,7 +46,7 @@ export function verifyCommand(command: Command): Command {
     .option("--only <check...>", `run only these checks: ${CHECK_NAMES.join(", ")}`, separateNames)
     .option("--cluster-url <url>", "a page to health-check and proxy to (default: /health of the last edge)")
     .option("--site <url...>", "sites to visit, such as https://www.shop.example (default: those deployed from here)")
-    .option("--wait <seconds>", "how long a check waits for links, routes or a health check", "20")
+    .option("--wait <time>", "how long a check waits for links, routes or a health check", "20s")
     .option("--report <file>", "where to write the report", "mpreg-verify.json")
     .action(run);
 }

@@ -2,6 +2,7 @@
 
 import { type Command, Option } from "commander";
 import type { CatalogEvent, Merged } from "../../../../client/answers.ts";
+import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import { usageError } from "../../../base/errors.ts";
 import { followed } from "../../event-stream.ts";
 import { printLine } from "../../output.ts";
@@ -48,7 +49,8 @@ const nameOf = (kind: Kind, { hub_id, cluster_id }: Thing): string => (kind === 
 function changeLine(kind: Kind, now: Thing, before: Thing | null): string {
   const time = new Date().toTimeString().slice(0, 8);
   const what = `${time}  ${kind === "hubs" ? "hub    " : "cluster"}  ${nameOf(kind, now)}`;
-  return `${what}  ${outcome(now, before)}`;
+  const namespace = now.namespace ?? before?.namespace ?? DEFAULT_NAMESPACE;
+  return `${what}  ${outcome(now, before)}${namespace === DEFAULT_NAMESPACE ? "" : `  [namespace ${namespace}]`}`;
 }
 
 function outcome(now: Thing, before: Thing | null): string {

@@ -34,10 +34,17 @@ export function chaosCommand(chaos: Command): Command {
     changePair({ a, b, action: { kind: "heal" } }, options),
   );
   pair("slow", "Add latency between regions.")
-    .option("--ms <ms>", "milliseconds to add", "200")
+    .option("--ms <time>", "the delay to add", "200ms")
     .action((a: string, b: string | undefined, options: ChaosOptions & { ms: string }) =>
       changePair(
-        { a, b, action: { kind: "slow", extra_ms: durationMs(options.ms, "--ms", { unit: "ms", mostMs: 60_000 }) } },
+        {
+          a,
+          b,
+          action: {
+            kind: "slow",
+            extra_ms: durationMs(options.ms, "--ms", { unit: "ms", mostMs: 60_000, plausibleMs: 0 }),
+          },
+        },
         options,
       ),
     );

@@ -25,7 +25,7 @@ const MOST_WAIT_MS = 600_000;
 export function drainCommand(command: Command): Command {
   return withDryRun(withTarget(command.argument("<name>", "a hub or a region")))
     .option("--wait", "wait until the handover has finished (always on for a region)")
-    .option("--timeout <seconds>", "how long to wait", "60")
+    .option("--timeout <time>", "how long to wait", "60s")
     .action(drainAll);
 }
 

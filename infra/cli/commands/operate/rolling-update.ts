@@ -41,8 +41,8 @@ export function rollingUpdateCommand(command: Command): Command {
     .option("--regions <region...>", "only these regions, in this order", separateNames)
     .option("--dry-run", "print the steps without running them")
     .option("--force", "update even if the global group loses its quorum while a region restarts")
-    .option("--timeout <seconds>", "how long a region may take for each step", "60")
-    .option("--watch <seconds>", "how long to observe an updated region before starting the next", "3")
+    .option("--timeout <time>", "how long a region may take for each step", "60s")
+    .option("--watch <time>", "how long to observe an updated region before starting the next", "3s")
     .addOption(stateDirOption())
     .addOption(jsonOption())
     .action(update);

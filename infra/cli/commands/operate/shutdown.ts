@@ -27,7 +27,7 @@ const FORCE = "With --force it leaves anyway, and the group may refuse writes un
 export function shutdownCommand(command: Command): Command {
   return withTarget(command.argument("<name>", "a hub or a region"))
     .option("--wait", "wait until the hub has left (always on for a region)")
-    .option("--timeout <seconds>", "how long requests in flight may take before the hub leaves", "30")
+    .option("--timeout <time>", "how long requests in flight may take before the hub leaves", "30s")
     .option("--force", "leave even if a group then has no quorum until the hub returns")
     .action(shutdown);
 }

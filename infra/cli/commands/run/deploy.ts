@@ -130,7 +130,7 @@ export function deployCommand(command: Command): Command {
     .option("--dry-run", "build and check each script, and send nothing")
     .option("--renew-secrets", "replace the deployed secrets with those in the environment")
     .option("--leave-behind", "deploy even if the federation file no longer names hubs that hold data")
-    .option("--wait <seconds>", "how long a region may take to become healthy", "300")
+    .option("--wait <time>", "how long a region may take to become healthy", "300s")
     .option("--verify", "run mpreg verify afterwards (default: in a folder of mpreg init)")
     .option("--no-verify", "do not run mpreg verify afterwards")
     .option("--yes", "do not ask for confirmation, except about hosts")

@@ -85,7 +85,7 @@ export function planCommand(command: Command): Command {
     )
     .option("--cached-rps <n>", "your Worker's requests per second that read keys with maxAgeMs, in addition to --rps")
     .option("--cached-keys <n>", "how many keys each of those requests reads (default: 1)")
-    .option("--max-age <duration>", "the maxAgeMs of those reads, such as 500ms (default: 5s)")
+    .option("--max-age <time>", "the maxAgeMs of those reads, such as 500ms (default: 5s)")
     .option(
       "--worker-isolates <n>",
       "your Worker's isolates in the whole world (default: a tenth of --cached-rps, at least 300)",
@@ -95,7 +95,7 @@ export function planCommand(command: Command): Command {
     .option("--site-rps <n>", "requests of the sites' visitors per second, in addition to --rps", "0")
     .option("--tunnels <n>", "clusters behind tunnels, which share --site-rps (default: 2 with a gateway, else 0)")
     .option("--isolates <n>", "busy edge isolates in each region (default: one per request a second, up to 300)")
-    .option("--scrape-interval <seconds>", "how often Prometheus asks for metrics (0: never)", "0")
+    .option("--scrape-interval <time>", "how often Prometheus asks for metrics, or 0s for never", "0s")
     .option(
       "--write",
       "write wrangler.toml (beside your own Worker: wrangler.mpreg.toml), and the copy of the federation file that is bundled into the Workers",
@@ -126,7 +126,9 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
     throw usageError("--isolates needs --rps, because idle isolates call no hub");
   const scrapeInterval = durationMs(options.scrapeInterval, "--scrape-interval", { unit: "s" }) / 1_000;
   if (!(scrapeInterval === 0 || scrapeInterval >= 1))
-    throw usageError(`--scrape-interval ${options.scrapeInterval}: seconds, 1 or more, or 0 for never`);
+    throw usageError(
+      `--scrape-interval ${options.scrapeInterval}: expected 1s or more, or 0s for never. A bare number is read as seconds`,
+    );
   const deployable = await topologyToDeploy(topology);
   const ownSites = topology === undefined ? projectSites() : undefined;
   const profiles = options.profile ? [options.profile] : PROFILES;

@@ -66,9 +66,9 @@ export function startCommand(command: Command): Command {
         .env("MPREG_PLATFORM_LIMITS"),
     )
     .option(
-      "--code-update-delay <seconds>",
-      "seconds for which hubs keep their old code and variables after an update, at most 300",
-      "0",
+      "--code-update-delay <time>",
+      "how long hubs keep their old code and variables after an update, at most 5m",
+      "0s",
     )
     .addOption(stateDirOption())
     .option("--leave-behind", "start even if the federation file no longer names hubs that hold data")

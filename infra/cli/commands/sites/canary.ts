@@ -9,7 +9,7 @@ import { EXIT, usageError } from "../../../base/errors.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { namespaceFilter, namespaceOption } from "../../namespace-option.ts";
 import { print } from "../../output.ts";
-import { durationMs, spoken } from "../../parse-time.ts";
+import { DAY_MS, durationMs, spoken } from "../../parse-time.ts";
 import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
@@ -80,7 +80,9 @@ async function start(service: string, options: StartOptions): Promise<void> {
     ...(steps !== undefined && { steps: parseSteps(steps) }),
     ...(every !== undefined && { every_ms: durationMs(every, "--every", { leastMs: 1_000, mostMs: WEEK_MS }) }),
     ...(minRequests !== undefined && { min_requests: parseCount(minRequests) }),
-    ...(slow !== undefined && { slow_ms: durationMs(slow, "--slow", { unit: "ms", leastMs: 1 }) }),
+    ...(slow !== undefined && {
+      slow_ms: durationMs(slow, "--slow", { unit: "ms", leastMs: 1, mostMs: DAY_MS, plausibleMs: 50 }),
+    }),
   };
   const started = await change(await resolveTarget(options, "operator"), service, options, ({ api }) =>
     api.canaries[":service"].start.$post({ header: {}, param: { service }, json }),

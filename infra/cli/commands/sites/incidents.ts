@@ -1,6 +1,8 @@
 /** `mpreg incidents`: lists incidents, shows the evidence of one, or ends it. */
 import type { Command } from "commander";
 import type { Incident } from "../../../../client/answers.ts";
+import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
+import { serviceName } from "../../../../hub-core/services/what-if/wording.ts";
 import { callOk, segment } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
@@ -75,7 +77,9 @@ function overviewOf(incident: Incident): string {
     [`Seen by ${witnesses.slice(0, 3).join(", ")}.`, destinationsOf(incident)].filter(Boolean).join(" "),
   ];
   const paragraphs = lines.map((line) => wrapped(`  ${visibleLine(line)}`, "  "));
-  return [`${id}  ${toSecond(began_at)}  ${state}  ${severity}`, ...paragraphs].join("\n");
+  const namespaces = [...new Set(incident.services.map(({ namespace }) => namespace))];
+  const where = namespaces.every((name) => name === DEFAULT_NAMESPACE) ? "" : `  namespace ${namespaces.join(", ")}`;
+  return [`${id}  ${toSecond(began_at)}  ${state}  ${severity}${where}`, ...paragraphs].join("\n");
 }
 
 function destinationsOf({ traffic }: Incident): string | null {
@@ -94,7 +98,7 @@ function evidenceOf(incident: Incident): string {
       incident: `${id}, ${state}, ${severity}`,
       began: toSecond(began_at),
       ended: ended_at && toSecond(ended_at),
-      services: services.map(({ name }) => name).join(", "),
+      services: services.map(({ namespace, name }) => serviceName({ namespace, service: name })).join(", "),
       requests:
         requests > 0
           ? `${requests} counted, of which at least ${failed} failed, with ${counted(failovers, "failover")}`

@@ -12,7 +12,7 @@ import { callOk, type Target } from "../../../base/api.ts";
 import { CommandError, EXIT } from "../../../base/errors.ts";
 import { namespaceFilter } from "../../namespace-option.ts";
 import { print, progress } from "../../output.ts";
-import { type Column, table } from "../../table.ts";
+import { type Column, namespaceColumn, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { receiversAt, warnOfMissingReceivers } from "./missing-receivers.ts";
 
@@ -113,10 +113,7 @@ function resultOf({ state, detail }: Delivery): string {
 
 function listText({ receivers, deliveries }: NotificationList): string {
   if (receivers.length === 0) return "no receivers: list them under notifications in a file, and run mpreg apply FILE";
-  const isPlain = receivers.every(({ namespace }) => namespace === "default");
-  const namespace: Column<{ readonly namespace: string }>[] = isPlain
-    ? []
-    : [{ title: "namespace", value: (one) => one.namespace }];
+  const namespace = namespaceColumn(receivers);
   const receiverColumns: Column<ListedReceiver>[] = [
     { title: "receiver", value: ({ name }) => name },
     ...namespace,

@@ -4,9 +4,10 @@ import type { ListedAddress, ListedService, SiteList, SiteVersions } from "../..
 import { writeSitesFile } from "../../../../hub-core/services/files/sites-export.ts";
 import { callOk } from "../../../base/api.ts";
 import { namespaceFilter, namespaceOption } from "../../namespace-option.ts";
+import { nameOtherNamespaces } from "../../other-namespaces.ts";
 import { print, progress } from "../../output.ts";
 import { commandNamespace } from "../../project.ts";
-import { type Column, firstOf, longTable, table, terminalWidth } from "../../table.ts";
+import { type Column, firstOf, longTable, namespaceColumn, table, terminalWidth } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { activeParagraph } from "../active-clusters.ts";
 import { incidentLines, openIncidents } from "../open-incidents.ts";
@@ -30,6 +31,7 @@ export function sitesCommand(command: Command): Command {
     if (options.versions) {
       const query = { namespace: options.namespace ?? (await commandNamespace()) };
       const versions = await callOk(target, ({ api }) => api.sites.versions.$get({ query }));
+      if (versions.versions.length === 0) await nameOtherNamespaces(target, versions.namespace);
       return print(options.json, versions, () => versionsText(versions));
     }
     const list = await callOk(target, ({ api }) => api.sites.$get({ query: { namespace: options.namespace } }));
@@ -44,7 +46,10 @@ export function exportCommand(command: Command): Command {
     const query = { namespace: options.namespace };
     const exported = await callOk(target, ({ api }) => api.sites.export.$get({ query }));
     const { version, declaration } = exported;
-    if (version === 0) progress(nothingApplied(declaration.namespace));
+    if (version === 0) {
+      progress(nothingApplied(declaration.namespace));
+      await nameOtherNamespaces(target, declaration.namespace);
+    }
     print(options.json, exported, () => writeSitesFile(declaration).slice(0, -1));
   });
 }
@@ -54,10 +59,7 @@ const nothingApplied = (namespace: string): string => `nothing has been applied 
 function listText({ sites, services }: SiteList, incidents: readonly string[]): string {
   if (sites.length + services.length === 0) return "no sites: declare them in a file, and run mpreg apply FILE";
   const width = terminalWidth();
-  const isPlain = [...sites, ...services].every(({ namespace }) => namespace === "default");
-  const namespace: Column<{ readonly namespace: string }>[] = isPlain
-    ? []
-    : [{ title: "namespace", value: (one) => one.namespace }];
+  const namespace = namespaceColumn([...sites, ...services]);
   const hosts = sites.flatMap((site) => site.hosts.map((host) => ({ ...site, host })));
   const faults = services
     .flatMap(({ clusters }) => clusters)

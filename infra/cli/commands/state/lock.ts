@@ -39,7 +39,7 @@ export function lockCommand(command: Command): Command {
     .argument("<key>", "name of the lock, which is a strong key")
     .argument("<command...>", "the program and its arguments, run with MPREG_FENCING_TOKEN set")
     .option("--ttl <time>", "how long the lock outlives a holder that has died", "30s")
-    .option("--timeout <time>", "how long to wait for the lock, or 0 to try once (default: no limit)")
+    .option("--timeout <time>", "how long to wait for the lock, or 0s to try once (default: no limit)")
     .option("--hold <time>", "keep the lock at least this long, so that later machines skip a short cron job")
     .option("--edges <urls>", "edges to fail over between, separated by commas, the preferred first", separateNames)
     .addOption(scopeOption("global"))

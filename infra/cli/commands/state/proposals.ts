@@ -3,6 +3,7 @@ import { type Command, Option } from "commander";
 import type { Proposal } from "../../../../client/answers.ts";
 import { scopeOf } from "../../../../client/state.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
+import { MAX_PROPOSAL_MS } from "../../../../hub-core/protocols/consensus/limits.ts";
 import { callOk, type InputOf, segment } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
@@ -68,7 +69,7 @@ export function proposalsCommand(proposals: Command): Command {
     .option("--ballot", "let the hubs vote, instead of committing it at once")
     .option("--group <group>", "the group that decides, global or a region (default: global)")
     .option("--threshold <share>", "share of the voters that must agree, at least a majority")
-    .option("--timeout <ms>", "how long the proposal stays open")
+    .option("--timeout <time>", "how long the proposal stays open, such as 10m")
     .option("--if-version <n>", "commit only if the key has this version")
     .option("--if-absent", "commit only if the key does not exist")
     .option("--idempotency-key <key>", "a retry with the same key is applied only once")
@@ -169,7 +170,9 @@ export function proposalBody(
     key,
     value,
     ...(threshold === undefined ? {} : { threshold: share(threshold, "--threshold") }),
-    ...(timeout === undefined ? {} : { timeout_ms: durationMs(timeout, "--timeout", { unit: "ms", leastMs: 1 }) }),
+    ...(timeout === undefined
+      ? {}
+      : { timeout_ms: durationMs(timeout, "--timeout", { unit: "ms", leastMs: 100, mostMs: MAX_PROPOSAL_MS }) }),
     ...(version === undefined ? {} : { expect: { version } }),
     ...(ifAbsent ? { expect: { version: 0 } } : {}),
   };

@@ -1,0 +1,59 @@
+import { expect, test, vi } from "vitest";
+import { testEdge } from "./commands/edge.test-helper.ts";
+import { explainMiss } from "./other-namespaces.ts";
+import { programFor } from "./program.ts";
+
+const edge = testEdge();
+const offer = (name: string, healthy = true): object => ({ name, healthy, tags: [], capacity: null, load: 0 });
+const cluster = (cluster_id: string, namespace: string, ...services: object[]): object => ({
+  cluster_id,
+  namespace,
+  services,
+  region: "eu-west",
+  state: "passing",
+  vouched: true,
+  load: 0,
+  hub_id: "hub",
+});
+
+async function explanationOf(line: string, namespaces: readonly string[]): Promise<string> {
+  const holders = namespaces.map((namespace) => ({ namespace }));
+  edge.says = ({ url }) => {
+    if (url === "/api/services/pay") return [200, { offered_by: holders }];
+    if (url === "/api/sites") return [200, { sites: [], services: holders }];
+    return [404, { status: 404, code: "service_unknown", detail: "There is none." }];
+  };
+  const args = line.split(" ");
+  const { error } = await edge.run(...args);
+  const command = (await programFor(args)).commands.find((each) => each.name() === args[0]);
+  command?.parseOptions(args.slice(1));
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  if (command) await explainMiss(error, command);
+  return write.mock.calls.map(([text]) => text).join("");
+}
+
+test("a service that is missing in one namespace is named in the other", async () => {
+  expect(await explanationOf("route --service pay --namespace shop", ["billing", "billing"])).toBe(
+    "pay exists in the namespace billing, and this command used shop. If you mean that, give --namespace billing\n",
+  );
+});
+
+test("a rollback in an empty namespace names the one that has a sites file", async () => {
+  expect(await explanationOf("rollback", ["shop"])).toContain(
+    "applied in the namespace shop, and this command used default",
+  );
+});
+
+test("another namespace is not named if the command's own has the service", async () => {
+  expect(await explanationOf("route --service pay --namespace shop", ["billing", "shop"])).toBe("");
+});
+
+test("lists show the namespace only if there is more than default", async () => {
+  let clusters = [cluster("a", "default", offer("web"))];
+  const services = [{ name: "web", healthy: 1, clusters: 2, capacity: null, load: 0, regions: ["eu-west"] }];
+  edge.says = () => [200, { clusters, services, active: [], next_cursor: null }];
+  for (const list of ["clusters", "services"]) expect((await edge.run(list)).out).not.toContain("NAMESPACE");
+  clusters = [...clusters, cluster("b", "shop", offer("web", false))];
+  expect((await edge.run("clusters")).out).toMatch(/NAMESPACE\na .* default\nb .* shop\n/);
+  expect((await edge.run("services")).out).toMatch(/NAMESPACE\nweb .* default 1\/1, shop 0\/1\n/);
+});
