@@ -75,7 +75,9 @@ function edgeAt(given: string, own: Fetch | undefined, standard: Fetch): Edge {
 function edgeBehind(binding: Binding | undefined, index: number): Edge {
   const name = `binding ${index + 1}`;
   if (typeof binding?.fetch !== "function")
-    throw new TypeError(`${name} is not a service binding: compare its name with "services" in your wrangler file`);
+    throw new TypeError(
+      `${name} is missing or not a service binding: compare its name with "services" in your wrangler file, or run mpreg init --worker`,
+    );
   const send: Fetch = (url, init) => binding.fetch(url, identified(init) as never) as Promise<Response>;
   return { name, url: BINDING_URL, isBinding: true, through: binding, fetch: send };
 }

@@ -111,6 +111,9 @@ export function isRefusedToken(error: unknown): error is ProblemError {
   return error instanceof ProblemError && error.status === 401;
 }
 
+/** In `wrangler dev`, a binding gives this answer while its Worker is not running. */
+export const NOT_RUNNING = /^Worker "\S+" not found/;
+
 /** Reads the problem details of a response. Any other body, such as a proxy's error page, gets the code `no_edge`. */
 export async function problemOf(response: Response): Promise<Problem> {
   return problemIn({ status: response.status, text: await response.text() });
@@ -123,9 +126,11 @@ export function problemIn({ status, text }: { readonly status: number; readonly 
   } catch {
     // The body is not JSON, so it does not come from an edge.
   }
-  const detail = text.includes("error code: 1042")
-    ? "Cloudflare lets no Worker fetch another Worker of its zone (error 1042): use connect({ binding })"
-    : "the response did not come from an MPREG edge";
+  const detail = NOT_RUNNING.test(text)
+    ? `${NOT_RUNNING.exec(text)}: run wrangler dev with -c wrangler.federation.json too`
+    : text.includes("error code: 1042")
+      ? "Cloudflare lets no Worker fetch another Worker of its zone (error 1042): use connect({ binding })"
+      : "the response did not come from an MPREG edge";
   return { status, code: "no_edge" satisfies ErrorCode, detail };
 }
 

@@ -10,7 +10,7 @@ import { pause, within } from "../lib/waits.ts";
 import { linkAbort, unlinkAfter } from "./abort-link.ts";
 import { reportStoppedTasks } from "./background.ts";
 import type { CallerOptions, Edge, Token } from "./edge-options.ts";
-import { isRefusedToken, problemOf, reasonOf, UnreachableError } from "./errors.ts";
+import { isRefusedToken, NOT_RUNNING, problemOf, reasonOf, UnreachableError } from "./errors.ts";
 import { hedge } from "./hedge.ts";
 import {
   isChange,
@@ -63,8 +63,6 @@ const PROBE_LOST_MS = 5_000;
 /** An edge counts as alive for this long after an answer. */
 const ALIVE_MS = 1_000;
 const NEEDS_TOKEN = /^\/api\/(?!route)/;
-/** In `wrangler dev`, a binding gives this answer while its Worker is not running. */
-const NOT_RUNNING = /^Worker "\S+" not found/;
 const GRANT = /^\/api\/(?:leases|clusters)$/;
 const RENEWED = /^\/api\/(?:leases|clusters)\/([^/?]+)/;
 const GRANTED = /"(?:lease|cluster)_id":"([^"]+)"/;

@@ -1,8 +1,9 @@
 /** `mpreg.fetch`, which calls a service through the proxy of an edge (CLIENT-6). */
+
 import type { CodeOf } from "../hub-core/base/error-codes.ts";
 import { limitCodings } from "../lib/http/codings.ts";
 import { changeable } from "./changeable-response.ts";
-import { problemOf } from "./errors.ts";
+import { NOT_RUNNING, problemOf } from "./errors.ts";
 import type { Failover, SendOptions } from "./failover.ts";
 import { keepBody } from "./kept-body.ts";
 import { isRead } from "./retry.ts";
@@ -68,15 +69,14 @@ async function forward(
   const hasNoBody = /^(GET|HEAD)$/.test(request.method);
   // No `fetch` can send on such a body, so the client answers as an edge would. A gateway from HTTP/2 may add an empty one.
   if (hasNoBody && (await request.body?.getReader().read())?.value) {
-    const [code, status] = ["body_unexpected" satisfies CodeOf<400>, 400];
     const problem = {
-      type: `urn:mpreg:problem:${code}`,
+      type: "urn:mpreg:problem:body_unexpected",
       title: "Bad request",
-      status,
+      status: 400,
       detail: `A ${request.method} request cannot have a body. Remove the body, or use POST.`,
-      code,
+      code: "body_unexpected" satisfies CodeOf<400>,
     };
-    return Response.json(problem, { status, headers: { "content-type": "application/problem+json" } });
+    return Response.json(problem, { status: 400, headers: { "content-type": "application/problem+json" } });
   }
   const { body, again, signal } = await keepBody(request, added.signal ?? request.signal, hasNoBody);
   const init = {
@@ -92,10 +92,17 @@ async function forward(
   return orPage(await callService(edges, path, init as RequestInit, { isForwarded: true, bodyAgain: again }));
 }
 
-/** An edge that cannot serve a browser adds a page to its problem, for the case that no other edge can either. */
+/**
+ * An edge that cannot serve a browser adds a page to its problem, for the case that no other edge can either. Wrangler's
+ * answer for a federation that is not running is replaced too, because it lacks the remedy.
+ */
 async function orPage(response: Response): Promise<Response> {
   if (response.status !== 503 || response.headers.has("x-mpreg-attempts")) return response;
-  const { page, page_headers: headers } = await problemOf(response.clone());
+  const {
+    detail,
+    page = NOT_RUNNING.test(detail) && detail,
+    page_headers: headers,
+  } = await problemOf(response.clone());
   return typeof page === "string" ? new Response(page, { status: 503, headers: headers as HeadersInit }) : response;
 }
 

@@ -37,7 +37,7 @@ export function withSafeDrain(hub: Parts, request: Register, now: Millis): Regis
 /** Other clusters do not count as substitutes, because other hubs may be removing them at the same time. */
 export function unsafeRemoval(hub: Parts, id: ClusterId): Refusal | null {
   if (!servicesOf(hub, id, true).some((servers) => standsIn(id, servers))) return null;
-  const detail = `The backup lacks ${id}, but it serves in place of a cluster that a later decision keeps from clients.`;
+  const detail = `The backup lacks ${id}, but it serves in place of a cluster that was taken out of traffic on purpose.`;
   return refused(409, "cluster_withheld", detail, { cluster_id: id });
 }
 

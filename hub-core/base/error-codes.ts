@@ -637,7 +637,7 @@ export const ERROR_CODES = {
     cause: "The group has no quorum or no leader.",
     remedy: "`mpreg status` shows which hubs are away. A read of keys can use `--consistency stale`.",
     api: "Send `consistency=stale`.",
-    see: "operation/RUNBOOKS.md#no_quorum",
+    see: "operation/RUNBOOKS.md#no_quorum-nothing-can-be-written",
   },
   no_region: {
     status: [503],
@@ -769,7 +769,7 @@ export const ERROR_CODES = {
     retry: "futile",
     cause: "A group would lose its quorum if this hub shut down.",
     remedy: "Bring the group's other hubs back first, or add `--force`.",
-    api: "Send `force`.",
+    api: "Omit `keep_quorum`.",
   },
   rate_limited: {
     status: [429],
@@ -953,7 +953,7 @@ export const ERROR_CODES = {
     status: [401],
     retry: "futile",
     cause: "The token or its subject was revoked.",
-    remedy: "Use a new token. If its subject is in `mpreg token revocations`, it needs another subject.",
+    remedy: "Create a new token with `mpreg token`.",
     see: "operation/SECURITY.md#revocation",
   },
   too_large: {

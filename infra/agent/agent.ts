@@ -24,6 +24,7 @@ import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/back
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { ClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import { pause, sleep, within } from "../../lib/waits.ts";
+import { flagsIn, remedyOf } from "../base/remedy.ts";
 import { type Answer, type Closing, HubSocket, REPLACED, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 import { awaitedOf, hasChanged, type Probe, type Report, reportOf, thresholdIn, withHealth } from "./probe.ts";
@@ -386,7 +387,10 @@ export class Agent implements AgentPart {
     }
     // Reconnecting fixes both errors: it reads a fresh token and registers again.
     if (problem.code === "cluster_unknown" || problem.code === "unauthenticated") return;
-    this.#o.log("refused", `${problem.status} ${problem.code}: ${problem.detail}`, { problem });
+    const message = `${problem.status} ${problem.code}: ${problem.detail}`;
+    // The agent takes its values from a file, so the flags of other commands do not help.
+    const remedy = remedyOf(problem.code, message).filter((sentence) => flagsIn(sentence).length === 0);
+    this.#o.log("refused", remedy.length > 0 ? `${message} (${remedy.join(" ")})` : message, { problem });
     this.#failed();
   }
 

@@ -22,11 +22,14 @@ export interface Target {
   readonly edges?: readonly string[];
   /** Set if a plain request to `url` would not reach the edge. */
   readonly fetch?: Fetch;
+  /** Lines for a refusal of the token. They say where it came from, or why there is none, and what to do. */
+  readonly tokenAdvice?: (roleFlags: string | undefined) => readonly string[];
 }
 
 interface Refused {
   readonly status: number;
   readonly body: unknown;
+  readonly target?: Pick<Target, "token" | "tokenAdvice">;
 }
 
 type Outcome<T> = { readonly ok: true; readonly status: number; readonly body: T } | ({ readonly ok: false } & Refused);
@@ -70,7 +73,8 @@ export async function call<R>(
   const { ok, status } = response;
   const text = await response.text();
   try {
-    return { ok, status, body: (text === "" ? null : parseExactly(text)) as BodyOf<R> };
+    const body = (text === "" ? null : parseExactly(text)) as BodyOf<R>;
+    return ok ? { ok, status, body } : { ok, status, body, target };
   } catch {
     const refusal = cloudflareRefusal(response, text);
     if (refusal) throw new CommandError(`${requestLine} answered ${status}, ${refusal}`);
@@ -139,12 +143,18 @@ export function isTransient(error: unknown): error is CommandError {
   return error instanceof CommandError && error.exitCode === EXIT.failed && (status === 429 || status >= 500);
 }
 
-/** `roleFlags` follows `--role` in the advice for a refused token, instead of the role that the refusal names. */
-export function problemError({ status, body }: Refused, roleFlags?: string): CommandError {
+/**
+ * `roleFlags` follows `--role` in the advice for a refused token, instead of the role that the refusal names. Other
+ * remedies are added when the command ends (cli/problem-advice.ts), because commands also quote these messages.
+ */
+export function problemError({ status, body, target }: Refused, roleFlags?: string): CommandError {
   const problem = (body ?? {}) as Partial<Problem>;
   const code = problem.code === undefined ? "" : ` ${problem.code}`;
   const reason = problem.detail ?? problem.title ?? PLATFORM_STATUSES[status] ?? "no reason was given";
-  const lines = [`${status}${code}: ${reason}`];
+  const [, role] = /\bthe role (\w+)/.exec(reason) ?? [];
+  // The edge explains its header, which a user of the command does not send.
+  const lacksToken = target?.token === null && reason.startsWith("send a token");
+  const lines = [`${status}${code}: ${lacksToken ? `this needs the role ${role}, and no token was sent` : reason}`];
   if (problem.code === undefined) lines.push("  the response has no error code: is that an edge?");
   for (const { path = "", message = "" } of problem.errors ?? [])
     if (!reason.endsWith(message)) lines.push(`  ${path}: ${message}`);
@@ -154,12 +164,18 @@ export function problemError({ status, body }: Refused, roleFlags?: string): Com
   if (problem.code === "outcome_unknown" && problem.idempotency_key !== undefined)
     lines.push(`  to retry safely, add --idempotency-key ${problem.idempotency_key}`);
   if (status === 401 || problem.code === "forbidden") {
-    const [, role = "operator"] = /\bthe role (\w+)/.exec(reason) ?? [];
+    const flags = roleFlags ?? (role === "agent" ? "agent --cluster ID" : role);
     lines.push(
-      `  pass a suitable token with --token or MPREG_TOKEN. Create one with npx --no-install mpreg token --role ${roleFlags ?? (role === "agent" ? "agent --cluster ID" : role)}`,
+      ...((problem.code !== "token_revoked" && target?.tokenAdvice) || passToken)(flags).map((line) => `  ${line}`),
     );
   }
   return new CommandError(lines.join("\n"), undefined, body);
+}
+
+export function passToken(roleFlags = "operator"): string[] {
+  return [
+    `pass a suitable token with --token or MPREG_TOKEN. Create one with npx --no-install mpreg token --role ${roleFlags}`,
+  ];
 }
 
 export function checkKey(key: string): void {
@@ -169,6 +185,6 @@ export function checkKey(key: string): void {
 
 /** Turns an error of the client into a message for the user. */
 export function commandError(target: Target, error: Error): Error {
-  if (error instanceof ProblemError) return problemError({ status: error.status, body: error.problem });
+  if (error instanceof ProblemError) return problemError({ status: error.status, body: error.problem, target });
   return error instanceof UnreachableError ? silent(target, error) : error;
 }

@@ -9,6 +9,7 @@ import { EXIT } from "../base/errors.ts";
 import { fail } from "../cli/output.ts";
 import { agentCommand } from "./commands/catalog/agent.ts";
 import { validateConfigCommand } from "./commands/setup/validate-config.ts";
+import { withAdvice } from "./problem-advice.ts";
 
 const program = new Command("mpreg-agent")
   .description("The agent of a cluster. The other commands are in the package mpreg")
@@ -21,7 +22,13 @@ exposeCommand(program.command("expose").description("put a local port behind a s
 validateConfigCommand(program.command("validate-config").description("check configuration files"));
 for (const command of program.commands) command.showHelpAfterError().exitOverride();
 
+let running = program;
+program.hook("preAction", (_, command) => {
+  running = command;
+});
+
 program.parseAsync().catch((error: unknown) => {
   if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.usage;
-  else fail(error, process.argv.includes("--json"));
+  else if (process.argv.includes("--json")) fail(error, true);
+  else fail(withAdvice(error, running), false);
 });

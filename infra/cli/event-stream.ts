@@ -23,7 +23,7 @@ export async function* followed(options: TargetOptions, watched: Watched): Async
   try {
     yield* watch({ send }, { ...watched, signal: unread.signal, interrupted }, JSON.rawJSON);
   } catch (error) {
-    if (error instanceof ProblemError) throw problemError({ status: error.status, body: error.problem });
+    if (error instanceof ProblemError) throw problemError({ status: error.status, body: error.problem, target });
     if (error instanceof UnreachableError)
       throw new CommandError(`${target.url} does not answer (${reasonOf(error.cause)})`);
     throw error;

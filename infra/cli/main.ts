@@ -33,7 +33,10 @@ openProject(args)
       .parseAsync(args, { from: "user" }),
   )
   .catch(async (error: unknown) => {
-    if (!(error instanceof CommanderError)) fail(error, isJson);
+    // Imported lazily, because only an error needs the table of error codes.
+    if (running && !isJson && !(error instanceof CommanderError))
+      fail((await import("./problem-advice.ts")).withAdvice(error, running), false);
+    else if (!(error instanceof CommanderError)) fail(error, isJson);
     else if (error.exitCode === 0) process.exitCode = EXIT.ok;
     else if (isJson) fail(usageError(error.message.replace(/^error: /, "")), true);
     else process.exitCode = EXIT.usage;

@@ -1,4 +1,5 @@
 /** Finds the edges that were deployed from a project, and signs tokens for them. */
+
 import { isPlaceholder } from "../../hub-core/base/config/index.ts";
 import { signingKey } from "../../hub-core/base/input/shared-key.ts";
 import type { Target } from "../base/api.ts";
@@ -14,6 +15,7 @@ import { progress } from "./output.ts";
 import { regionNamed } from "./parse-name.ts";
 import { FEDERATION_FILE } from "./project.ts";
 import type { TargetOptions } from "./target.ts";
+import { signedTokenAdvice } from "./token-advice.ts";
 
 /** Null if the users' key is not in the environment. */
 export async function deploymentToken({ federation, userKey }: Deployable, role: Role): Promise<string | null> {
@@ -28,10 +30,11 @@ export async function projectTarget(options: TargetOptions, role: Role): Promise
   const deployable = await topologyToDeploy(inProject(FEDERATION_FILE));
   const { federation } = deployable;
   const token = options.token ?? (await deploymentToken(deployable, role));
+  const tokenAdvice = await signedTokenAdvice(deployable.userKey);
   const regions = federation.regions.flatMap(({ id, url }) => (url === null ? [] : { id, url }));
   if (options.url !== undefined) {
     const [own] = usable(regions.filter(({ url }) => url === options.url));
-    return own ? { url: own.url, token } : null;
+    return own ? { url: own.url, token, tokenAdvice } : null;
   }
   if (regions.length === 0) return null;
   const ids = regions.map(({ id }) => id);
@@ -48,7 +51,7 @@ export async function projectTarget(options: TargetOptions, role: Role): Promise
   progress(`using the deployment at ${url}`);
   if (answered === null && (await previousDeployment(federation, options.stateDir)) === null)
     progress("no region answers. If you have not deployed yet, run npx --no-install mpreg deploy");
-  return { url, token, edges: chosen.map((region) => region.url) };
+  return { url, token, tokenAdvice, edges: chosen.map((region) => region.url) };
 }
 
 /** Leaves out the regions whose address is a placeholder. Throws if that removes all of them. */

@@ -9,10 +9,10 @@ const target = (...args: string[]) =>
 
 test("a pasted address or token is cleaned up", async () => {
   const edge = { url: "http://127.0.0.1:8080", token: "eyJ.a-b_c.d" };
-  expect(await target("--url", " HTTP://127.0.0.1:8080/docs ", "--token", "Bearer eyJ.a-b_c.d\n")).toEqual(edge);
+  expect(await target("--url", " HTTP://127.0.0.1:8080/docs ", "--token", "Bearer eyJ.a-b_c.d\n")).toMatchObject(edge);
   vi.stubEnv("MPREG_URL", "127.0.0.1:8080/");
   vi.stubEnv("MPREG_TOKEN", "“eyJ.a-b_c.d”");
-  expect(await target()).toEqual(edge);
+  expect(await target()).toMatchObject(edge);
 });
 
 test("an invalid character is reported with its flag or variable", () => {

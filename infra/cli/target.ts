@@ -1,4 +1,5 @@
 /** Resolves a command's edge URL and token from flags, then the environment, then the local planet or node, then the project. */
+
 import { existsSync } from "node:fs";
 import { type Command, Option } from "commander";
 import { localNode, nodeToken } from "../../addons/servers/node/node-access.ts";
@@ -20,6 +21,7 @@ import {
   tolerateAbove,
 } from "./project.ts";
 import { mpregLine } from "./shell.ts";
+import { foreignUrlAdvice, givenTokenAdvice } from "./token-advice.ts";
 import { edgeUrl } from "./web-address.ts";
 
 export interface TargetOptions {
@@ -89,13 +91,20 @@ export function withTarget(command: Command, region = "ask this region's edge of
 let last: Target | undefined;
 
 export async function resolveTarget(options: TargetOptions, role: Role): Promise<Target> {
-  last = await findTarget(options, role);
+  last = withTokenOrigin(await findTarget(options, role), options, role);
   return last;
 }
 
 /** The target of the running command, for a look-up that explains its failure. */
 export function lastTarget(): Target | undefined {
   return last;
+}
+
+function withTokenOrigin(target: Target, { url, token }: TargetOptions, role: Role): Target {
+  if (token === undefined || target.token !== token) return target;
+  const isFlag = !process.env.MPREG_TOKEN || process.argv.some((arg) => /^--token(=|$)/.test(arg));
+  const maySign = url === undefined || projectFederation() !== undefined || hasServers();
+  return { ...target, tokenAdvice: givenTokenAdvice(isFlag ? "--token" : "MPREG_TOKEN", role, maySign) };
 }
 
 async function findTarget(options: TargetOptions, role: Role): Promise<Target> {
@@ -109,7 +118,13 @@ async function findTarget(options: TargetOptions, role: Role): Promise<Target> {
     if (server) return server;
   }
   if (url !== undefined)
-    return (given === null && (await deployedTarget(options, role).catch(tolerateAbove))) || { url, token: given };
+    return (
+      (given === null && (await deployedTarget(options, role).catch(tolerateAbove))) || {
+        url,
+        token: given,
+        tokenAdvice: foreignUrlAdvice,
+      }
+    );
   const node = await nodeTarget(options, role);
   if (node) return node;
   const deployed = (await readFederationState(options.stateDir)) ? null : await deployedTarget(options, role);

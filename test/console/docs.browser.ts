@@ -112,6 +112,10 @@ test("the page lists every operation, and its filter narrows the list", async ()
     Object.keys(item).map((method) => `${path} ${method.toUpperCase()}`),
   );
   await expect.poll(async () => (await listed(page)).sort()).toEqual(operations.sort());
+  const order = await listed(page);
+  expect(order[0]).toMatch(/^\/api\/clusters /);
+  expect(order.indexOf("/api/route GET")).toBeLessThan(order.indexOf("/proxy/{service}/{path} GET"));
+  expect(order.at(-1)).toMatch(/^\/peer\//);
   await page.getByPlaceholder("Filter").fill("/heartbeat");
   await page.keyboard.press("Enter");
   await expect.poll(() => listed(page)).toEqual(["/api/clusters/{id}/heartbeat PUT"]);

@@ -53,9 +53,9 @@ test("a click on the map requests a route from there, and the decision can be re
     .first()
     .waitFor();
   expect(page.url()).toMatch(/lat=-?\d+\.\d+&lon=\d+\.\d+/);
-  await page.getByRole("link", { name: "Replay this decision" }).click();
+  await page.getByRole("link", { name: "Replay this route" }).click();
   await page
-    .getByRole("region", { name: "Replayed decision" })
+    .getByRole("region", { name: "Replayed route" })
     .getByRole("link", { name: "singapore-1" })
     .first()
     .waitFor();
@@ -121,7 +121,7 @@ test("the page reports nothing as healthy while no edge answers, and recovers af
   await page.getByRole("status").getByText("no edge answers").waitFor();
   await page.getByRole("link", { name: "Metrics" }).click();
   await page.context().setOffline(false);
-  await visitor.sees("Routing decisions");
+  await visitor.sees("Routes chosen");
   await page.getByRole("link", { name: "Map" }).click();
   await visitor.sees("All is well");
 });

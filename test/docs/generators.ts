@@ -1,10 +1,12 @@
 /** The files that `npm run generate` writes from the code. */
+
 import { ROWS } from "../../infra/monitoring/dashboard/dashboard.ts";
 import { dashboard } from "../../infra/monitoring/dashboard/grafana.ts";
 import { withMissingExamples } from "./api/examples-file.ts";
 import { withApiTables } from "./api-reference.ts";
 import { withReference } from "./command-reference.ts";
 import { withConfiguration } from "./configuration-reference.ts";
+import { withErrors } from "./errors-reference.ts";
 import { withTables } from "./monitoring-tables.ts";
 import { withSiteKeys } from "./sites-reference.ts";
 
@@ -20,6 +22,7 @@ export const GENERATORS: readonly Generator[] = [
   { name: "configuration", file: "docs/reference/CONFIGURATION.md", update: withConfiguration },
   { name: "sites", file: "docs/reference/SITES-FILE.md", update: withSiteKeys },
   { name: "api", file: "docs/reference/API.md", update: withApiTables },
+  { name: "errors", file: "docs/reference/ERRORS.md", update: withErrors },
   { name: "monitoring", file: "docs/operation/MONITORING.md", update: withTables },
   {
     name: "dashboard",

@@ -75,7 +75,7 @@ export class DecisionLog {
       return refused(
         410,
         "compacted",
-        `catalog version ${made.version} is no longer retained, so the decision cannot be replayed`,
+        `catalog version ${made.version} is no longer retained, so the route cannot be replayed`,
       );
     return replayOn(catalog, catalog.hubId, made);
   }
@@ -108,6 +108,6 @@ function unknown(id: string): Reply<never> {
   return refused(
     404,
     "decision_unknown",
-    `decision ${id} was not found. A hub keeps only the newest ${MAX_DECISIONS} decisions of its region`,
+    `route ${id} was not found. A hub keeps only the newest ${MAX_DECISIONS} routes of its region`,
   );
 }

@@ -32,7 +32,7 @@ test("ROUTE-68: an answer names the clusters that counted as equal, the margin, 
   expect(spread.selection).toEqual({
     by: "spread",
     equals: { ...equals, margin_ms: 2 },
-    reason: `${alike}: clients are spread over them by weight and free capacity, and the id of the decision picked this one`,
+    reason: `${alike}: clients are spread over them by weight and free capacity, and the id of the route picked this one`,
   });
   expect(spread.explain?.candidates.map(({ equal = false }) => equal)).toEqual([true, true, false]);
   expect(answer(specs, { sticky: "ada" }).selection).toMatchObject({

@@ -49,7 +49,7 @@ function reasonOfScore(by: SelectedBy, { count, clusters, margin_ms }: NonNullab
   const picked =
     by === "sticky"
       ? "the sticky key always assigns this client to the same one"
-      : "clients are spread over them by weight and free capacity, and the id of the decision picked this one";
+      : "clients are spread over them by weight and free capacity, and the id of the route picked this one";
   return [alike, picked].join(": ");
 }
 

@@ -41,10 +41,12 @@ interface Leaving extends Following<Departure> {
 
 export class HubRefused extends Error {
   readonly status: number;
+  readonly code: string | undefined;
 
   constructor(hub: string, status: number, detail: string) {
     super(`${hub}: ${status} ${detail}`);
     this.status = status;
+    this.code = /^\w+(?=: )/.exec(detail)?.[0];
   }
 }
 

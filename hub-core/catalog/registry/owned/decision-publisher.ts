@@ -60,7 +60,7 @@ export class DecisionPublisher {
     const usage = { used: log.count("decision"), max: maxWithdrawals(config) };
     if (usage.used < usage.max || (log.newest(recordKeys.cluster(id))?.body.kind ?? "withdrawn") !== "withdrawn")
       return null;
-    const detail = `Nothing was changed, because ${usage.used} decisions already wait for the owners of their clusters. Use an edge of another region.`;
+    const detail = `Nothing was changed, because ${usage.used} operator actions already wait for the owners of their clusters. Use an edge of another region.`;
     return refused(507, "capacity_exhausted", detail, { limits: { waiting_decisions: usage } });
   }
 

@@ -115,7 +115,7 @@ export function decisionText(found: Decision, from: string | undefined, now = Da
     `  path between hubs: ${found.path.join(" → ")}${found.path_latency_ms === null ? "" : `, ${ms(found.path_latency_ms)} ms`}`,
     `  catalog ${found.catalog_version}, data ${ms(found.data_age_ms)} ms old`,
     ...(found.synced === false ? ["  some hubs are starting or away, so this region may not know all clusters"] : []),
-    `  decision ${found.decision_id}`,
+    `  route ${found.decision_id}`,
   ];
   const parts = lines.map((line) => wrapped(line, "    "));
   if (found.alternatives.length > 0) parts.push("", "Alternatives", choices(found.alternatives));

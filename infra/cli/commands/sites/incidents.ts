@@ -119,7 +119,7 @@ function evidenceOf(incident: Incident): string {
       changes.map(({ at, summary, by }) => `${toSecond(at)}  ${summary}${by ? ` (${by})` : ""}`),
     ),
     section(
-      "Decisions at the start, for mpreg replay:",
+      "Routes at the start, for mpreg replay:",
       incident.decisions.map(
         ({ decision_id, service, near, cluster_id }) =>
           `${decision_id}  ${service} from ${near} → ${cluster_id ?? "no cluster"}`,

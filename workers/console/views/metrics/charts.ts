@@ -23,7 +23,7 @@ export const ROUND_TRIP = "round_trip";
 
 export const CHARTS: readonly ChartOf[] = [
   { title: "Requests", metric: "edge_requests_total", by: "status", as: "rate", format: perSecond },
-  { title: "Routing decisions", metric: "routing_decisions_total", by: "outcome", as: "rate", format: perSecond },
+  { title: "Routes chosen", metric: "routing_decisions_total", by: "outcome", as: "rate", format: perSecond },
   { title: "Response time, p99", metric: "edge_request_duration_seconds_bucket", by: "route", as: "p99", format: ms },
   {
     title: "Consensus time, p99",

@@ -17,7 +17,7 @@ export function Answer({ asked, question }: { asked: Asked; question: Question }
   const { chosen, alternatives, decision_id, catalog_version } = decision;
   return (
     <Panel
-      title={madeAt === null ? "Chosen cluster" : "Replayed decision"}
+      title={madeAt === null ? "Chosen cluster" : "Replayed route"}
       aside={madeAt === null ? null : <Ago at={madeAt} />}
     >
       <Notice problem={refusal} />
@@ -44,7 +44,7 @@ export function Answer({ asked, question }: { asked: Asked; question: Question }
       <p class="decided dim">
         Catalog version {catalog_version}.{" "}
         {madeAt === null ? (
-          <a href={linkTo("routes", { decision: decision_id })}>Replay this decision</a>
+          <a href={linkTo("routes", { decision: decision_id })}>Replay this route</a>
         ) : (
           <>
             Replayed with the catalog at that time.{" "}

@@ -7,7 +7,9 @@ export const problemSchema = z
     title: z.string(),
     status: z.int(),
     detail: z.string(),
-    code: z.string().openapi({ description: "Stable, machine-readable error code", example: "cluster_unknown" }),
+    code: z
+      .string()
+      .openapi({ description: "Stable error code, as listed in docs/reference/ERRORS.md", example: "cluster_unknown" }),
     errors: z.array(z.object({ path: z.string(), message: z.string() })).optional(),
   })
   .openapi("Problem");

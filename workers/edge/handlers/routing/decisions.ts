@@ -16,7 +16,7 @@ const madeSchema = z
     made_at: z.iso.datetime(),
     catalog_version: z.int(),
     question: z.looseObject({ service: z.string() }),
-    replayable: z.boolean().openapi({ description: "True while the decision's catalog version is retained" }),
+    replayable: z.boolean().openapi({ description: "True while the route's catalog version is retained" }),
   })
   .openapi("MadeDecision");
 
@@ -25,11 +25,11 @@ const getDecision = createRoute({
   method: "get",
   path: "/api/decisions/{id}",
   tags: ["Routing"],
-  summary: "Get the inputs of a past routing decision",
+  summary: "Get the inputs of a past route",
   middleware: requires("viewer"),
   request: { params: z.object({ id: idSchema }) },
   responses: {
-    200: jsonOf<AnswerTo<"decision-get">>()(madeSchema, "The decision's query, time and catalog version"),
+    200: jsonOf<AnswerTo<"decision-get">>()(madeSchema, "The route's query, time and catalog version"),
     ...problems,
   },
 });
@@ -39,7 +39,7 @@ const postReplay = createRoute({
   method: "post",
   path: "/api/decisions/{id}/replay",
   tags: ["Routing"],
-  summary: "Replay a routing decision against its original catalog",
+  summary: "Replay a route against its original catalog",
   middleware: requires("viewer"),
   request: { params: z.object({ id: idSchema }) },
   responses: {
@@ -75,7 +75,7 @@ async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<Re
   const isOpen = !binding && deployment.federation.settings.security.open.includes("/api/route");
   const { namespaces = null } = caller;
   if (!made.ok || isOpen || covers(namespaces, made.value.question.namespace ?? DEFAULT_NAMESPACE)) return made;
-  return beyondToken("the decision belongs to another namespace", namespaces);
+  return beyondToken("the route belongs to another namespace", namespaces);
 }
 
 const pathOf = (decisionId: string): string => `/api/decisions/${encodeURIComponent(decisionId)}`;

@@ -76,9 +76,7 @@ const incidentSchema = z
     unlisted_faults: z.int().openapi({ description: "Number of further faults that did not fit into the record" }),
     traffic: trafficSchema,
     changes: z.array(changeSchema).openapi({ description: "Changes in the 30 minutes before, newest first" }),
-    decisions: z
-      .array(decisionSchema)
-      .openapi({ description: "Routing decisions at the start, which can be replayed" }),
+    decisions: z.array(decisionSchema).openapi({ description: "Routes at the start, which can be replayed" }),
   })
   .openapi("Incident");
 

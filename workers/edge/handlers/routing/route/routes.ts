@@ -33,7 +33,7 @@ const describedRoute = createRoute({
   summary: "Find the best healthy cluster for a client",
   middleware: ROUTE_PERMISSION,
   request: { query: routeQuerySchema },
-  responses: { 200: jsonOf<Decision>()(decisionSchema, "The decision"), ...problems },
+  responses: { 200: jsonOf<Decision>()(decisionSchema, "The route"), ...problems },
 });
 
 export const getRoute = operation(describedRoute, (c, { query }) => answerRoute(c, query));

@@ -75,7 +75,7 @@ const selectionSchema = z
   .looseObject({
     by: z.enum(SELECTED_BY).openapi({
       description:
-        "`score`: it had the best score. `spread`: the decision id picked it among equals. `sticky`: the sticky key picked it. `room`: the preferred cluster could not take the client, and this one has free capacity. `overflow`: no other cluster has free capacity",
+        "`score`: it had the best score. `spread`: the route's id picked it among equals. `sticky`: the sticky key picked it. `room`: the preferred cluster could not take the client, and this one has free capacity. `overflow`: no other cluster has free capacity",
     }),
     reason: z.string().openapi({ description: "A human-readable explanation" }),
     equals: z
