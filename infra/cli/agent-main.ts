@@ -19,6 +19,7 @@ agentCommand(
   program.command("agent", { isDefault: true }).description("keep a cluster registered while its services run"),
 );
 exposeCommand(program.command("expose").description("put a local port behind a service, through a tunnel"));
+for (const command of program.commands) command.option("--yes", "go on without asking");
 validateConfigCommand(program.command("validate-config").description("check configuration files"));
 for (const command of program.commands) command.showHelpAfterError().exitOverride();
 

@@ -191,6 +191,28 @@ test.each([
   expect(registration.namespace).toBe(namespace);
 });
 
+test("init says that a tarball outside the project is missing on other machines", async () => {
+  write({ "new/package.json": '{ "dependencies": { "mpreg": "file:../mpreg-0.6.0.tgz" } }' });
+  process.chdir(join(top, "new"));
+  await run("init --federation");
+  expect(errors).toContain("run npm install ./mpreg-0.6.0.tgz, and commit it");
+});
+
+test.each(["agent --config cluster.yaml", "expose 3000 --service web --id a --place Portland --host web.localhost"])(
+  "%s asks before it replaces the last copy of another service",
+  async (line) => {
+    vi.stubEnv("MPREG_CONFIRM", "1");
+    const cluster = '{ id: a, place: Portland, endpoints: ["http://127.0.0.1:1"] }';
+    writeFileSync("cluster.yaml", `cluster: ${cluster}\nservices: [{ name: web }]\n`);
+    const before = { cluster_id: "a", namespace: "shop", state: "passing", services: [{ name: "checkout" }] };
+    edge.says = ({ url }) => [200, url === "/api/clusters/a" ? before : { clusters: [before], next_cursor: null }];
+    expect((await edge.run(...line.split(" "))).error?.message).toContain("nothing was changed");
+    expect(errors).toMatch(/a would be replaced, so .*shop\/checkout/);
+    expect(errors).toContain("the place was read as Portland, OR, US. If you mean another, write 'Portland, ME, US'");
+    expect(edge.asked.filter(({ method }) => method !== "GET")).toEqual([]);
+  },
+);
+
 test("register names an empty file, and a file without an id", async () => {
   writeFileSync("a.yaml", "");
   await expect(run("register --file a.yaml")).rejects.toThrow("a.yaml:1:1: the file is empty");
@@ -202,6 +224,12 @@ test("only an agent's token is limited to the folder's namespace", async () => {
   const limitOf = async (flags: string): Promise<unknown> => JSON.parse(await run(`token --json ${flags}`)).namespaces;
   expect(await limitOf("--role agent --cluster web-1")).toEqual(["shop"]);
   expect(await limitOf("--role operator")).toEqual([]);
+});
+
+test("a bare init names the other kinds of project", async () => {
+  write({ "new/a": "" });
+  process.chdir(join(top, "new"));
+  await expect(run("init")).rejects.toThrow(/init --worker .*init --federation/);
 });
 
 test("a mistake in the section is refused, instead of leading to the namespace default", async () => {

@@ -52,10 +52,11 @@ export function exposeCommand(command: Command): Command {
 async function expose(address: string, options: ExposeOptions): Promise<void> {
   const file = clusterFileOf(address, options);
   const target = await resolveTarget(options, "operator");
-  if (options.host !== undefined) await declareSite(target, options);
-  progress(await whereToVisit(target, options));
   const { host: _host, place: _place, namespace: _namespace, ...forAgent } = options;
-  await runAgent(file, forAgent);
+  await runAgent(file, forAgent, async () => {
+    if (options.host !== undefined) await declareSite(target, options);
+    progress(await whereToVisit(target, options));
+  });
 }
 
 export function clusterFileOf(address: string, options: Omit<ExposeOptions, keyof TargetOptions>): ClusterFile {

@@ -9,16 +9,18 @@ import { formatError } from "../../../../hub-core/base/config/index.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import type { Coordinates } from "../../../../hub-core/base/types.ts";
 import { type ClusterFile, parseClusterFile } from "../../../../hub-core/services/files/cluster-file.ts";
+import { abandonedServices } from "../../../../lib/losses.ts";
 import { Agent } from "../../../agent/agent.ts";
 import { serveHealth } from "../../../agent/health-port.ts";
 import { type AgentContext, type AgentPart, runParts } from "../../../agent/part.ts";
 import { probeService, reportOf } from "../../../agent/probe.ts";
 import { Promotions } from "../../../agent/promotion.ts";
 import { tokenWarnings } from "../../../agent/token-end.ts";
-import { problemError } from "../../../base/api.ts";
+import { problemError, type Target } from "../../../base/api.ts";
 import { CommandError, usageError } from "../../../base/errors.ts";
 import { readText } from "../../../base/runtime/files.ts";
 import { readFederationState } from "../../../local/federation-state.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { listenAt } from "../../listen-address.ts";
 import { namespaceOption } from "../../namespace-option.ts";
 import { print, printLine, progress } from "../../output.ts";
@@ -27,8 +29,10 @@ import { placeFlag, placeNote } from "../../parse-place.ts";
 import { claimDaemonSignals, onStopSignal } from "../../stop-signals.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { edgeUrl } from "../../web-address.ts";
+import { isInUse, lastCopyLosses } from "./last-copy.ts";
+import { registeredAs } from "./register-guard.ts";
 
-interface AgentCommandOptions extends TargetOptions, ConsulOptions {
+interface AgentCommandOptions extends TargetOptions, ConsulOptions, Consent {
   readonly config?: string;
   readonly dns?: string;
   readonly routing?: string;
@@ -122,7 +126,12 @@ async function run(options: AgentCommandOptions, command: Command): Promise<void
   await runAgent(file, options);
 }
 
-export async function runAgent(file: ClusterFile | null, options: AgentCommandOptions): Promise<void> {
+/** `prepare` makes the changes that must follow the guard and precede the registration. */
+export async function runAgent(
+  file: ClusterFile | null,
+  options: AgentCommandOptions,
+  prepare?: () => Promise<void>,
+): Promise<void> {
   const stop = new AbortController();
   const signals = claimDaemonSignals();
   const context = await contextOf(file, options, stop.signal);
@@ -135,7 +144,9 @@ export async function runAgent(file: ClusterFile | null, options: AgentCommandOp
     signals,
   );
   // A token file that is missing or empty ends the agent now, instead of failing every request.
-  await context.token();
+  const token = await context.token();
+  if (file) await guardTakeover({ url: context.edges[0] as string, token }, file, options);
+  await prepare?.();
   const isFixed = options.tokenFile === undefined && Boolean(options.token ?? file?.token);
   const hasMany = options.consul !== undefined || options.kubernetes !== undefined;
   const cluster = hasMany ? "PATTERN" : (file?.clusterId ?? null);
@@ -163,6 +174,24 @@ export async function runAgent(file: ClusterFile | null, options: AgentCommandOp
       );
     throw error;
   }
+}
+
+/** An agent replaces the cluster that has its id. It may change any field, because its file describes the whole cluster. */
+async function guardTakeover(
+  target: Target,
+  { clusterId, registration }: ClusterFile,
+  consent: Consent,
+): Promise<void> {
+  const before = await registeredAs(target, clusterId);
+  if (!before || before.declared || !isInUse(before)) return;
+  const services = abandonedServices(before, registration);
+  const losses = await lastCopyLosses(target, { ...before, services });
+  const advice = `${clusterId} exists in the namespace ${before.namespace}, with the service ${services[0]?.name}. Keep both, or choose another id`;
+  await guard(
+    losses.map((loss) => `${clusterId} would be replaced, so ${loss}`),
+    consent,
+    advice,
+  );
 }
 
 async function readClusterFile(

@@ -102,6 +102,8 @@ async function register(options: RegisterOptions, command: Command): Promise<voi
   const isFromFolder = command.getOptionValueSource("namespace") === "config";
   const flags = isFromFolder && inFile !== undefined ? { ...options, namespace: inFile } : options;
   const given = options.file === undefined ? fromFlags(flags) : withFlags(file, flags);
+  if (options.file !== undefined && (given as { readonly cluster_id?: unknown }).cluster_id === undefined)
+    throw usageError(`${options.file} has no id: add the key id, or give --id with a name for this copy`);
   // The holder of the key may add a cluster to a service with secret headers.
   const target = await resolveTarget(options, "admin");
   const { clusterRegion } = options;

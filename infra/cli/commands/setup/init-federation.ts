@@ -9,7 +9,7 @@ import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import { usageError } from "../../../base/errors.ts";
 import { lastingPath, ROOT, ROSTER_FILE } from "../../../base/layout.ts";
 import { quoted } from "../../../base/quoted.ts";
-import { readJson, readText, refuseUnwritable } from "../../../base/runtime/files.ts";
+import { readDisposableJson, readJson, readText, refuseUnwritable } from "../../../base/runtime/files.ts";
 import { type ServiceEntry, settingsOf, type WorkerSettings } from "../../../base/wrangler/worker-settings.ts";
 import { federationName, keysText } from "../../../deploy/first-files.ts";
 import {
@@ -237,6 +237,13 @@ function bindingChanges(config: WorkerConfig, binding: WorkerBinding, scripts: r
 async function warnOfTools(): Promise<void> {
   const obstacle = nodeObstacle();
   if (obstacle) progress(`warning: the next steps need ${obstacle}`);
+  const project = await readDisposableJson<Record<string, { readonly mpreg?: string } | undefined>>("package.json");
+  const [, tarball] =
+    /^file:((?:\.\.)?\/.*\.tgz)$/.exec(project?.dependencies?.mpreg ?? project?.devDependencies?.mpreg ?? "") ?? [];
+  if (tarball !== undefined)
+    progress(
+      `note: other machines lack ${tarball}, so npm ci fails there. Copy it into this folder, run npm install ./${basename(tarball)}, and commit it`,
+    );
   const own = await readJson<{ version: string }>("node_modules/wrangler/package.json");
   const manifest = await readJson<{ dependencies: { wrangler: string } }>(join(ROOT, "package.json"));
   const needed = manifest?.dependencies.wrangler ?? "";
