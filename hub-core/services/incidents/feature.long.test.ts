@@ -1285,6 +1285,8 @@ test("INC-21: every hub and an alert say which registered copy has lost its visi
       ({ cluster_id, sick_endpoints }) => (sick_endpoints ? cluster_id : "without evidence"),
     );
   expect([listed(ADMIN), listed({ ...ADMIN, namespaces: ["team"] })]).toEqual([["api-1"], []]);
+  const searched = answerOf(lab.api.ask("south", { kind: "cluster-list", search: "Lost visitors" })).clusters;
+  expect(searched.map(({ cluster_id }) => cluster_id)).toEqual(["api-1"]);
   lab.fetch(40, { "api-1": "served", "api-2": "served" });
   expect(lab.texts.slice(1)).toEqual([expect.stringMatching(/^Cluster api-1 recovered after/)]);
   expect([lab.sickAt("east", "api-1"), listed(ADMIN)]).toEqual([undefined, []]);

@@ -4,7 +4,7 @@ import type { RecordOf } from "../../base/wire/record-kind.ts";
 import type { Asked, HubOptions } from "../../hub/contract.ts";
 import type { Feature, Host, States } from "../../hub/feature.ts";
 import { extended, forCaller, inNamespace, LISTING, URGENT_WRITE } from "../../hub/requests/rules.ts";
-import { withSickEndpoints } from "../passive-health/answers.ts";
+import { sickStatesOf, withSickEndpoints } from "../passive-health/answers.ts";
 import { abandonedOf, errorsOf, isCurrent, requestsOf } from "../traffic/figures.ts";
 import { reportsUptime, withClustersDown } from "../traffic/metrics.ts";
 import type { TrafficRow } from "../traffic/rows.ts";
@@ -78,7 +78,8 @@ export const incidents: Feature<"incidents", Needs> = {
     "cluster-list": {
       answer: ({ passiveHealth: { sick } }, request, next) => {
         const among = request.endpoints && new Set(sick.map(({ clusterId }) => clusterId));
-        return extended(next(among ? { ...request, among } : request), ({ clusters }) => ({
+        const sickStates = request.search ? sickStatesOf(sick) : undefined;
+        return extended(next({ ...request, sickStates, ...(among && { among }) }), ({ clusters }) => ({
           clusters: clusters.map((cluster) => withSickEndpoints(cluster, sick)),
         }));
       },

@@ -1,8 +1,9 @@
 /** Adds the verdicts to the API's clusters. Only a site's ejections are in a record, and never their evidence. */
 import { isoTime } from "../../base/time/iso-time.ts";
-import type { HubId } from "../../base/types.ts";
+import type { ClusterId, HubId } from "../../base/types.ts";
 import type { RegistryAnswers } from "../../catalog/registry/index.ts";
 import type { SickEndpoint } from "./sick-endpoint.ts";
+import { sickState } from "./text.ts";
 
 export interface SickEndpointAnswer {
   readonly service: string;
@@ -28,6 +29,11 @@ declare module "../../catalog/registry/requests/registry-requests.ts" {
 }
 
 type Cluster = RegistryAnswers["cluster-get"];
+
+export function sickStatesOf(sick: readonly SickEndpoint[]): Map<ClusterId, string | null> {
+  const byCluster = [...Map.groupBy(sick, ({ clusterId }) => clusterId)];
+  return new Map(byCluster.map(([id, own]) => [id, sickState(own.map(({ isEjected }) => ({ ejected: isEjected })))]));
+}
 
 export function withSickEndpoints(cluster: Cluster, sick: readonly SickEndpoint[]): Cluster {
   const own = sick

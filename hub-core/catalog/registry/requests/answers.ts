@@ -172,10 +172,29 @@ interface CatalogPage extends Listing {
   readonly catalog_version: number;
 }
 
+/** Counts the clusters that the caller may see. */
+export interface ClusterTotals {
+  readonly clusters: number;
+  /** The clusters that do not serve one of their services. */
+  readonly unhealthy: number;
+  /** True if any cluster is outside the default namespace. */
+  readonly has_namespaces: boolean;
+  /** The clusters on all pages of this listing. */
+  readonly found: number;
+  readonly found_services: number;
+  /** The first of the services found, with the worst first. */
+  readonly services: readonly {
+    readonly namespace: string;
+    readonly name: string;
+    readonly clusters: number;
+    readonly healthy: number;
+  }[];
+}
+
 export interface RegistryAnswers {
   "registry-status": RegistryStatus;
   "registry-logs": LogsAnswer;
-  "cluster-list": CatalogPage & { readonly clusters: readonly ClusterAnswer[] };
+  "cluster-list": CatalogPage & { readonly clusters: readonly ClusterAnswer[]; readonly totals?: ClusterTotals };
   "cluster-get": ClusterAnswer;
   "service-list": CatalogPage & { readonly services: readonly ServiceAnswer[] };
   "service-get": ServiceDetail;

@@ -18,6 +18,7 @@ import {
   withSecrets,
 } from "./answers.ts";
 import type { ClusterFilter } from "./registry-requests.ts";
+import { type Search, searchOf, totalsOf } from "./search.ts";
 
 /** A page of large records ends early. As JSON it is several times as large, and a call carries 32 MiB. */
 const MAX_PAGE_BYTES = 4 * 1_048_576;
@@ -28,14 +29,17 @@ export function listClusters(
   filter: ClusterFilter,
   now: Millis,
 ): Reply<RegistryAnswers["cluster-list"]> {
+  const search = searchOf(filter);
+  const found: Search = (view) =>
+    matches(view.record, filter) ? search(view).filter(({ name }) => name === (filter.service ?? name)) : [];
   const { ids, next } = page(
     filter.service === undefined
       ? catalog.sortedClusterIds()
       : [...catalog.clustersOffering(filter.service)].map(({ record }) => record.clusterId).sort(),
     filter,
     (id) => {
-      const record = catalog.cluster(id)?.record;
-      return record !== undefined && matches(record, filter);
+      const view = catalog.cluster(id);
+      return view !== undefined && (filter.search ? found(view).length > 0 : matches(view.record, filter));
     },
     (id) => sizeOf(catalog.cluster(id) as ClusterView),
   );
@@ -45,7 +49,8 @@ export function listClusters(
     const answer = clusterAnswer(view, now, formAt(self, catalog.hub(view.owner)));
     return [filter.withSecrets ? withSecrets(answer, view.record) : answer];
   });
-  return answered({ clusters, next_cursor: next, catalog_version: catalog.version });
+  const totals = filter.totals && { totals: totalsOf(catalog.clusters(), found, filter.within ?? null) };
+  return answered({ clusters, next_cursor: next, ...totals, catalog_version: catalog.version });
 }
 
 export function listServices(

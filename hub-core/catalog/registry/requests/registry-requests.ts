@@ -30,6 +30,11 @@ export interface ClusterFilter {
   readonly tag?: string | undefined;
   readonly namespace?: string | undefined;
   readonly agent_token?: "expiring" | undefined;
+  /** Words that a cluster must all have. */
+  readonly search?: string | undefined;
+  readonly totals?: "services" | undefined;
+  /** A feature may add states that no record has, for `search`. */
+  readonly sickStates?: ReadonlyMap<ClusterId, string | null> | undefined;
   /** A feature may select the clusters by facts that no record has. */
   readonly among?: ReadonlySet<ClusterId>;
   readonly within?: Namespaces;

@@ -1,12 +1,12 @@
 /** `mpreg simulate`: predicts the effect of a failure, a drain or a new cluster. */
 import type { Command } from "commander";
+import { offeredService, SERVICE_FORM } from "../../../../lib/parse-service.ts";
 import { call, callOk, problemError, problemIn, type Target } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
 import { namespaceOption } from "../../namespace-option.ts";
 import { print, withProgress } from "../../output.ts";
 import { knownName, separateNames, suggestion } from "../../parse-name.ts";
 import { decimal } from "../../parse-number.ts";
-import { offeredService, SERVICE_FORM } from "../../parse-service.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { consequencesText } from "../consequences-text.ts";
 import { SIMULATING } from "../preview.ts";

@@ -140,6 +140,12 @@ export const clusterFiltersSchema = z.object({
     .optional()
     .openapi({ description: "Selects the clusters that have `sick_endpoints`" }),
   namespace: idSchema.optional(),
+  search: z.string().max(200).optional().openapi({
+    description: "Words that must all occur in the id, a service, the namespace, the region, an endpoint or the state",
+  }),
+  totals: choice(["services"] as const)
+    .optional()
+    .openapi({ description: "Adds `totals` to the answer" }),
   limit: z
     .string()
     .regex(/^\d{1,4}$/, "a whole number")
@@ -150,8 +156,24 @@ export const clusterFiltersSchema = z.object({
   cursor: idSchema.optional().openapi({ description: "The `next_cursor` of the previous page" }),
 });
 
+const totalsSchema = z.looseObject({
+  clusters: z.int().openapi({ description: "All clusters that the token may see, whatever the filters are" }),
+  unhealthy: z.int().openapi({ description: "Those of them that do not serve one of their services" }),
+  has_namespaces: z.boolean().openapi({ description: "True if any of them is outside the namespace `default`" }),
+  found: z.int().openapi({ description: "The clusters on all pages of this listing" }),
+  found_services: z.int(),
+  services: z
+    .array(z.looseObject({ namespace: z.string(), name: z.string(), clusters: z.int(), healthy: z.int() }))
+    .openapi({ description: "At most 100 of the services found, with the worst first. Each counts all its clusters" }),
+});
+
 export const clusterPageSchema = z
-  .looseObject({ clusters: z.array(clusterSchema), next_cursor: z.string().nullable(), synced: syncedSchema })
+  .looseObject({
+    clusters: z.array(clusterSchema),
+    next_cursor: z.string().nullable(),
+    totals: totalsSchema.optional(),
+    synced: syncedSchema,
+  })
   .openapi("ClusterPage");
 
 const regionSummary = z
