@@ -1,10 +1,8 @@
 /** Parses URLs leniently. `name` is the flag or variable to mention in error messages. */
 import { isPlaceholder } from "../../hub-core/base/config/placeholder-address.ts";
 import { typedValue } from "../../hub-core/base/input/typed-value.ts";
+import { withScheme } from "../../lib/with-scheme.ts";
 import { usageError } from "../base/errors.ts";
-
-/** Addresses accepted without a scheme. A single word needs a port, because it is otherwise probably a mistake. */
-const BARE_ADDRESS = /^(localhost|[a-z\d-]+(\.[a-z\d-]+)+|(\[[\da-f:.]+\]|[a-z\d.-]*[a-z\d]):\d+)([/?#]|$)/i;
 
 /** Validates an HTTP(S) URL and adds the scheme if it is missing. */
 export function webAddress(text: string, name: string): string {
@@ -12,19 +10,11 @@ export function webAddress(text: string, name: string): string {
   if (!read.ok) throw usageError(`${name} ${read.reason}`);
   const typed = read.value;
   if (typed === "") throw usageError(`${name} is empty: give an address as in http://127.0.0.1:8080`);
-  const hasScheme = /^[a-z][a-z\d+.-]*:\/\//i.test(typed);
-  const address = hasScheme ? typed : `${schemeFor(typed)}://${typed}`;
-  const url = hasScheme || BARE_ADDRESS.test(typed) ? URL.parse(address) : null;
+  const address = withScheme(typed) ?? "";
+  const url = URL.parse(address);
   if (url === null) throw usageError(`${name} ${typed} is not a valid address: write it as in http://127.0.0.1:8080`);
   if (/^https?:$/.test(url.protocol)) return address;
   throw usageError(`${name} ${typed} begins with ${url.protocol}//, and not with http:// or https://`);
-}
-
-/** Public host names default to HTTPS, because tokens are sent to them. */
-function schemeFor(typed: string): "http" | "https" {
-  const [, host = "", port] = /^(\[[^\]]*\]|[^:/?#]*)(:\d*)?/.exec(typed) ?? [];
-  const isPublicName = /\.[a-z]{2,}$/i.test(host) && !/\.(local|localhost|internal|lan|test)$/i.test(host);
-  return isPublicName && (port === undefined || port === ":443") ? "https" : "http";
 }
 
 /** Known edge paths, which are stripped from a pasted URL. Other paths stay, because an edge may have a path prefix. */

@@ -4,14 +4,16 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from
 import { LocalPlanet } from "../planet/local-planet.ts";
 import { PATIENCE_MS, served } from "../planet/questions.ts";
 import { startBrowser } from "./browser.ts";
+import { pretendClusters } from "./large-catalog.ts";
 import { startReverseProxy } from "./reverse-proxy.ts";
 import { viewsOf } from "./screenshots.ts";
 import { Visitor } from "./visitor.ts";
 
 /** For each view's URL, a text that only this planet's data produces. */
 const SHOWN: Readonly<Record<string, string>> = {
+  services: "london-1",
   map: "eu-west",
-  sites: "checkout",
+  sites: "No sites yet",
   incidents: "Nobody is notified",
   "routes?service=checkout&from=london": "london-1",
   "what-if?fail=eu-west": "Rerouted traffic",
@@ -150,6 +152,9 @@ test("a viewer sees neither write controls nor the audit log", async () => {
   await visitor.open("state?key=config/rate");
   await visitor.sees("Revision");
   expect(await page.getByRole("button", { name: /Edit|Delete/ }).count()).toBe(0);
+  await visitor.open("services");
+  await visitor.sees("frankfurt-1");
+  expect(await page.getByRole("button", { name: /Add|Drain|Remove/ }).count()).toBe(0);
   await visitor.open("events");
   await visitor.sees("frankfurt-1");
   expect(await page.getByRole("button", { name: "audit" }).count()).toBe(0);
@@ -225,7 +230,7 @@ test("unbreakable names of maximum length do not make any view wider than a phon
   await arrive("admin", "");
   const addresses = [`map?region=eu-west&cluster=${id}`, `routes?service=${"y".repeat(128)}`, `what-if?fail=${id}`];
   const details = [`cluster?id=${id}`, `service?name=${"y".repeat(128)}`];
-  for (const address of [...addresses, ...details, "events", `state?key=${"z".repeat(300)}`]) {
+  for (const address of [...addresses, ...details, "services", "events", `state?key=${"z".repeat(300)}`]) {
     await visitor.open(address);
     await visitor.sees(/x{100}|z{100}/);
     await visitor.findsItGood();
@@ -343,6 +348,95 @@ test("an edit does not overwrite another user's concurrent change", async () => 
   await page.getByRole("button", { name: "Overwrite version" }).click();
   await value.waitFor({ state: "detached" });
   expect((await served(planet, null, "/api/state/config%2Frate")).body).toMatchObject({ value: 200 });
+});
+
+test("a switch flips a boolean key by keyboard, keeps a text a text, and overwrites no newer value", async () => {
+  const put = (key: string, body: unknown, query = "") =>
+    served(planet, null, `/api/state/flags%2F${key}${query}`, { method: "PUT", role: "operator", body });
+  const read = async (key: string, query = "") =>
+    (await served(planet, null, `/api/state/flags%2F${key}${query}`)).body;
+  const EVENTUAL = "?consistency=eventual";
+  await Promise.all([put("closed", false), put("banner", "off"), put("limit", 1)]);
+  await put("beta", { type: "lww", op: "set", value: false }, EVENTUAL);
+  const { page } = await arrive("viewer", "state?prefix=flags/");
+  await visitor.sees('"off"');
+  expect(await page.getByRole("switch").count()).toBe(0);
+
+  await visitor.open("state?prefix=flags/&only=global", planet.state.tokens.operator);
+  const switchOf = (key: string, checked: boolean) => page.getByRole("switch", { name: `flags/${key}`, checked });
+  await switchOf("closed", false).press("Space");
+  await switchOf("closed", true).waitFor();
+  await switchOf("banner", false).click();
+  await switchOf("banner", true).waitFor();
+  expect([await read("closed"), await read("banner")]).toMatchObject([{ value: true }, { value: "on" }]);
+  expect(await page.getByRole("switch").count()).toBe(2);
+  await visitor.findsItGood();
+
+  await page.route(
+    "**/api/state/flags%2Fclosed?*",
+    async (route) => {
+      await put("closed", "until noon");
+      await route.continue();
+    },
+    { times: 1 },
+  );
+  await switchOf("closed", true).click();
+  await visitor.sees("nothing was written");
+  await visitor.sees('"until noon"');
+  expect(await read("closed")).toMatchObject({ value: "until noon" });
+
+  await visitor.open("state?prefix=flags/&consistency=eventual");
+  await switchOf("beta", false).click();
+  await expect.poll(() => read("beta", EVENTUAL)).toMatchObject({ value: true });
+});
+
+test("an edit that changes a key's type is written only after the user has accepted that", async () => {
+  const path = "/api/state/typed";
+  await served(planet, null, path, { method: "PUT", role: "operator", body: true });
+  const { page } = await arrive("operator", "state?key=typed");
+  const save = page.getByRole("button", { name: "Overwrite" });
+  await page.getByRole("button", { name: "Edit" }).click();
+  await page.getByLabel("New value").fill("closed");
+  await save.click();
+  await visitor.sees("typed holds a boolean, and would hold a text");
+  expect([await save.isDisabled(), (await served(planet, null, path)).body]).toMatchObject([true, { value: true }]);
+  await page.getByLabel("I accept this loss").check();
+  await save.click();
+  await save.waitFor({ state: "detached" });
+  expect((await served(planet, null, path)).body).toMatchObject({ value: "closed" });
+});
+
+test("with 20,000 clusters, the services view draws one page, and asks neither after each event nor after each key", async () => {
+  visitor = await Visitor.arrive(browser, planet.state.url);
+  const { page } = visitor;
+  const searches = await pretendClusters(page, 20_000);
+  await page.clock.install({ time: "2030-01-01" });
+  await visitor.open("services", planet.state.tokens.operator);
+  await visitor.sees("20,000 clusters");
+  await visitor.sees("Search to find one of the other 1,900");
+  const ids = page.getByRole("table", { name: "Clusters" }).getByRole("rowheader");
+  expect(await ids.count()).toBe(50);
+  expect(await page.evaluate("document.querySelectorAll('*').length")).toBeLessThan(2_000);
+  await page.getByRole("link", { name: "Next 50" }).click();
+  await visitor.sees("copy-00050");
+  expect(await ids.count()).toBe(50);
+
+  const [listings, began] = [searches.length, Date.now()];
+  for (const body of [1, 2, 3, 4]) {
+    const refreshed = page.waitForRequest("**/api/topology/overview*");
+    await served(planet, null, "/api/state/event", { method: "PUT", role: "operator", body });
+    await refreshed;
+  }
+  expect(searches.length - listings).toBeLessThanOrEqual(1 + (Date.now() - began) / 5_000);
+
+  // The typing has no pause while the page's clock stands still.
+  await page.clock.pauseAt("2030-01-02");
+  await page.getByRole("searchbox").pressSequentially("COPY-1999");
+  await vi.waitFor(async () => {
+    await page.clock.runFor(100);
+    await visitor.sees("10 of 20,000 clusters", 200);
+  }, PATIENCE_MS);
+  expect([...new Set(searches)]).toEqual(["", "COPY-1999"]);
 });
 
 test("an open page shows a region's failure and recovery without a reload", async () => {

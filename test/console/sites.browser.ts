@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import { LocalPlanet, until } from "../planet/local-planet.ts";
-import { PATIENCE_MS } from "../planet/questions.ts";
+import { PATIENCE_MS, served } from "../planet/questions.ts";
 import { listen } from "../planet/site-lab.ts";
 import { pageOf, SHOP } from "../planet/visitors.ts";
 import { startBrowser } from "./browser.ts";
@@ -22,6 +22,9 @@ const ashburn: Server = createServer((_, response) => response.end("Ashburn"));
 const dublin: Server = createServer(({ url }, response) => {
   response.writeHead(isDublinBroken && url !== "/health" ? 500 : 200).end("Dublin");
 });
+
+const pay: Server = createServer(({ url }, response) => response.writeHead(url === "/wrong" ? 404 : 200).end());
+let payUrl: string;
 
 /** Returns the name of the copy that answered, or the error. */
 const visitFrom = (region: string): Promise<string> => pageOf(planet.region(region).url).catch(String);
@@ -54,6 +57,7 @@ async function preview(action: string, expected: string | RegExp): Promise<Locat
 beforeAll(async () => {
   planet = await LocalPlanet.at("test/planet/two-regions.yaml");
   [browser] = await Promise.all([startBrowser(), planet.start()]);
+  payUrl = await listen(pay);
   const clusters = [
     { id: "web-ashburn", place: "Ashburn", endpoints: [await listen(ashburn)] },
     { id: "web-dublin", place: "Dublin", endpoints: [await listen(dublin)] },
@@ -71,7 +75,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await browser?.close();
   await planet?.remove();
-  for (const server of [ashburn, dublin]) server.close().closeAllConnections();
+  for (const server of [ashburn, dublin, pay]) server.close().closeAllConnections();
 });
 
 afterEach(() => expect(visitor.errors).toEqual([]));
@@ -96,6 +100,93 @@ test("the console opens on sites, and two clicks lead to a cluster's check", asy
   expect(await page.getByRole("button", { name: /Drain|maintenance/ }).count()).toBe(0);
 });
 
+async function add(fields: Readonly<Record<string, string>>): Promise<Locator> {
+  const dialog = page.getByRole("dialog");
+  if (!(await dialog.isVisible())) await page.getByRole("button", { name: "Add a cluster" }).click();
+  for (const [label, text] of Object.entries(fields)) await dialog.getByLabel(label, { exact: true }).fill(text);
+  await dialog.getByRole("button", { name: "Add", exact: true }).click();
+  return dialog;
+}
+
+async function act(action: string, id: string, loss?: string): Promise<void> {
+  await page.getByRole("button", { name: `${action} ${id}`, exact: true }).click();
+  const dialog = page.getByRole("dialog");
+  const button = dialog.getByRole("button", { name: action });
+  if (loss) {
+    await dialog.getByRole("alert").getByText(loss).waitFor();
+    expect(await button.isDisabled()).toBe(true);
+    await dialog.getByLabel("I accept this loss").check();
+  }
+  await button.click();
+  await dialog.waitFor({ state: "detached" });
+}
+
+test("an operator adds clusters, and sees the edge's refusal or the result of the first check", async () => {
+  await visitor.open("services", planet.state.tokens.operator);
+  await rowOf("Services", "web").getByText("2 of 2").waitFor();
+  expect(await page.getByRole("button", { name: "Remove" }).count()).toBe(0);
+  const copy = { Service: "pay@1.2.0", Namespace: "shop", Endpoint: payUrl.replace("http://", ""), Check: "/health" };
+  const dialog = await add({ ...copy, Id: "pay-1", Place: "Dublinn" });
+  await dialog.getByRole("alert").getByText("did you mean Dublin").first().waitFor();
+  await visitor.findsItGood();
+  await add({ Place: "Dublin" });
+  await dialog.getByText(`${payUrl}/health has answered`).waitFor();
+  await dialog.getByRole("button", { name: "Close" }).click();
+  await rowOf("Clusters", "pay-1").filter({ hasText: payUrl }).getByText("eu-west").waitFor();
+
+  // The form proposes the namespace of the service.
+  await add({ Id: "pay-2", Service: "pay", Endpoint: payUrl, Check: "/wrong" });
+  await dialog.getByText("It is in the namespace shop").waitFor();
+  await dialog.getByText("HTTP 404").waitFor();
+  await dialog.getByRole("button", { name: "Close" }).click();
+  await rowOf("Clusters", "pay-2").getByText("HTTP 404").waitFor();
+  await rowOf("Services", "pay shop").getByText("degraded").waitFor();
+  await visitor.findsItGood();
+});
+
+test("a search is kept in the address, and finds clusters by any field in any letter case", async () => {
+  const ids = () => page.getByRole("table", { name: "Clusters" }).getByRole("rowheader").allInnerTexts();
+  await page.getByRole("searchbox").fill("SHOP critical");
+  await expect.poll(ids, { timeout: 20_000 }).toEqual(["pay-2"]);
+  await page.reload();
+  await visitor.sees("1 of 4 clusters");
+  expect(await page.getByRole("searchbox").inputValue()).toBe("SHOP critical");
+  await page.getByRole("searchbox").fill("nowhere");
+  await visitor.sees("Nothing found");
+  await page.getByRole("link", { name: "Show all" }).click();
+  await rowOf("Services", "web").getByRole("link", { name: "2 of 2" }).click();
+  await expect.poll(ids, { timeout: 20_000 }).toEqual(["web-ashburn", "web-dublin"]);
+});
+
+test("replacing, draining or removing the last healthy cluster needs a second step, and a harmless change does not", async () => {
+  const clusterOf = async (id: string) => (await served(planet, null, `/api/clusters/${id}`)).body;
+  await visitor.open("services");
+  const dialog = await add({ Id: "pay-1", Service: "pay", Namespace: "", Endpoint: payUrl, Check: "/health" });
+  await dialog.getByText("pay-1 exists in the namespace shop, and would move to the namespace default").waitFor();
+  await dialog.getByText("no healthy cluster would be left").waitFor();
+  await visitor.findsItGood();
+  await dialog.getByLabel("Id", { exact: true }).press("Enter");
+  await dialog.getByLabel("I accept this loss").check();
+  expect(await clusterOf("pay-1")).toMatchObject({ namespace: "shop" });
+  // The acceptance does not carry over to other input.
+  await add({ Namespace: "shop", Service: "pay@1.3.0" });
+  await dialog.getByText("would be replaced").waitFor();
+  expect(await dialog.getByRole("button", { name: "Replace" }).isDisabled()).toBe(true);
+  await dialog.getByLabel("I accept this loss").check();
+  await dialog.getByRole("button", { name: "Replace" }).click();
+  await dialog.getByRole("button", { name: "Close" }).click();
+  await rowOf("Clusters", "pay-1").getByText("pay@1.3.0").waitFor();
+
+  await act("Remove", "pay-2");
+  await act("Drain", "pay-1", "no healthy cluster would be left");
+  await rowOf("Services", "pay shop").getByText("down").waitFor();
+  await visitor.findsItGood();
+  await act("Undrain", "pay-1");
+  await rowOf("Services", "pay shop").getByText("up", { exact: true }).waitFor();
+  await act("Remove", "pay-1", "no healthy cluster would be left");
+  await rowOf("Clusters", "pay-1").waitFor({ state: "detached" });
+});
+
 test("maintenance first shows which clients would move, and starts only when it is confirmed", async () => {
   await visitor.open("cluster?id=web-dublin", planet.state.tokens.operator);
   await visitFrom("eu-west");
@@ -115,6 +206,7 @@ test("maintenance first shows which clients would move, and starts only when it 
   await visitor.open("cluster?id=web-ashburn");
   const last = await preview("Drain", "web near eu-west none web-ashburn");
   await last.getByText("web: no healthy cluster would be left").waitFor();
+  expect(await last.getByRole("button", { name: "Drain" }).isDisabled()).toBe(true);
   await last.getByRole("button", { name: "Cancel" }).click();
   await expect.poll(() => visitFrom("us-east")).toBe("Ashburn");
 

@@ -22,6 +22,11 @@ export class Refused extends Error {
   }
 }
 
+/** Refuses an input before it is sent. Forms show that like an edge's refusal. */
+export function refusedInput(title: string, detail: string): Refused {
+  return new Refused({ type: "about:blank", title, status: 0, code: "invalid_request", detail });
+}
+
 /** Without a timeout, a request on a half-open connection would hang forever, for example after a laptop sleeps. */
 const ANSWER_WITHIN_MS = 30_000;
 

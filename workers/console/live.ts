@@ -20,7 +20,7 @@ interface Followed {
   /** Polling interval. Null for a one-shot query. */
   everyMs: number | null;
   /** True for a query that is too expensive to repeat after each change event. */
-  readonly onlyPolls: boolean;
+  onlyPolls: boolean;
   askedAt: number;
   loading: boolean;
   /** True if a refresh was requested while a fetch was in flight. */
@@ -70,6 +70,7 @@ function entryOf(key: string, load: () => Promise<unknown>, everyMs: number | nu
   const known = followed.get(key);
   if (known) {
     known.load = load;
+    known.onlyPolls = onlyPolls;
     return known;
   }
   const live = signal<Live<unknown>>({ data: null, at: null, problem: null });

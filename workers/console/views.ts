@@ -19,6 +19,13 @@ export interface MenuView extends View {
 
 export const VIEWS: readonly MenuView[] = [
   {
+    path: "services",
+    title: "Services",
+    about: "The services and clusters that are running",
+    key: "l",
+    load: () => import("./views/services/index.tsx"),
+  },
+  {
     path: "map",
     title: "Map",
     about: "Current state of hubs, links and clusters",
@@ -28,7 +35,7 @@ export const VIEWS: readonly MenuView[] = [
   {
     path: "sites",
     title: "Sites",
-    about: "Whether each site and service works, with its traffic and errors",
+    about: "Whether each site works, with its traffic and errors",
     key: "v",
     load: () => import("./views/sites/index.tsx"),
   },

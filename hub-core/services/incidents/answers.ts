@@ -81,6 +81,8 @@ interface FaultAnswer extends Pick<Fault, "kind" | "name" | "namespace" | "regio
   readonly began_at: string;
   readonly ended_at: string | null;
   readonly outcome: NonNullable<Fault["end"]>["outcome"] | null;
+  /** Set for a service that lost its last cluster while it had visitors. */
+  readonly has_vanished?: boolean | undefined;
   readonly seen: readonly { readonly hub_id: HubId; readonly region: string; readonly detail: string }[];
 }
 
@@ -181,7 +183,7 @@ function answerOf({ id, report, recorder, tally }: Visible, isAdmin: boolean): I
   };
 }
 
-function faultAnswer({ kind, name, namespace, region, clusterId, since, end, seen }: Fault): FaultAnswer {
+function faultAnswer({ kind, name, namespace, region, clusterId, since, end, seen, hasVanished }: Fault): FaultAnswer {
   return {
     kind,
     name,
@@ -191,6 +193,7 @@ function faultAnswer({ kind, name, namespace, region, clusterId, since, end, see
     began_at: isoTime(since),
     ended_at: end && isoTime(end.at),
     outcome: end?.outcome ?? null,
+    ...(hasVanished && { has_vanished: true }),
     seen: seen.map(({ hubId, region, detail }) => ({ hub_id: hubId, region, detail })),
   };
 }

@@ -1352,7 +1352,7 @@ test.each([
   lab.wait(2 * RECENT_MS);
   for (const hub of ["east", "west"]) lab.world.restart(hub);
   lab.world.run(10_000);
-  expect(lab.outage).toMatchObject({ state: "open", severity: "critical" });
+  expect(lab.outage).toMatchObject({ state: "open", severity: "critical", faults: [{ has_vanished: true }] });
   lab.add("api-2");
   lab.world.run(12_000);
   expect(lab.texts.at(-1)).toMatch(/^Service api recovered after .* Their requests were not counted\.$/);

@@ -31,6 +31,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   rejected: "bad",
   no: "bad",
   down: "bad",
+  vanished: "bad",
   failing: "bad",
   "fails visitors": "bad",
   open: "bad",

@@ -1,115 +1,141 @@
-/** Takes a cluster out of service or returns it, after showing which clients would move. */
+/** Takes a cluster out of service, returns it or removes it, after showing which clients would move. */
 import { useSignal } from "@preact/signals";
-import { useEffect, useId, useRef } from "preact/hooks";
+import type { VNode } from "preact";
+import { useRef } from "preact/hooks";
 import type { Consequences } from "../../../hub-core/services/what-if/index.ts";
+import { isLoss, suppositionOfLoss } from "../../../lib/losses.ts";
 import { answer, api, type Cluster } from "../api.ts";
 import { useLive } from "../live.ts";
 import { mayWrite } from "../session.ts";
 import { useAttempt } from "./attempt.ts";
+import { CloseDialog, Dialog } from "./dialog.tsx";
+import { useGuard } from "./guard.tsx";
 import { shares } from "./meter.tsx";
 import { Notice } from "./notice.tsx";
 import { ADDED_LATENCY, Warnings } from "./prediction.tsx";
 import { type Column, Table } from "./table.tsx";
 import { Waiting } from "./waiting.tsx";
 
-type Kind = "Drain" | "Undrain" | "Start maintenance" | "End maintenance";
+export type ClusterAction = "Drain" | "Undrain" | "Start maintenance" | "End maintenance" | "Remove";
 
-const EFFECTS: Readonly<Record<Kind, string>> = {
+const EFFECTS: Readonly<Record<ClusterAction, string>> = {
   Drain: "The cluster gets no new clients until you undrain it. Requests in flight finish.",
   Undrain: "The cluster's traffic ramps up again, if it passes its check.",
   "Start maintenance": "From now on the cluster gets requests only as a last resort. It returns by itself.",
   "End maintenance": "The open window ends now. If none is open, all planned ones are cancelled.",
+  Remove:
+    "The cluster leaves the catalog, and its application keeps running. If it has an agent, stop that instead, because the agent registers it again.",
 };
 const MINUTES: Readonly<Record<string, number>> = { "15 minutes": 15, "1 hour": 60, "4 hours": 240, "24 hours": 1_440 };
 
 export function ClusterActions({ cluster }: { cluster: Cluster }) {
-  const chosen = useSignal<Kind | null>(null);
-  const choose = (kind: Kind | null): void => {
+  const chosen = useSignal<ClusterAction | null>(null);
+  const choose = (kind: ClusterAction | null): void => {
     chosen.value = kind;
   };
   if (!mayWrite()) return null;
-  const kinds: Kind[] = [
-    cluster.draining ? "Undrain" : "Drain",
-    cluster.maintenance ? "End maintenance" : "Start maintenance",
-  ];
   return (
     <>
-      {kinds.map((kind) => (
-        <button key={kind} type="button" aria-haspopup="dialog" onClick={() => choose(kind)}>
-          {kind} …
-        </button>
-      ))}
+      <ClusterButtons cluster={cluster} choose={choose} />
       {chosen.value && <Confirmation kind={chosen.value} cluster={cluster} onClose={() => choose(null)} />}
     </>
   );
 }
 
-function Confirmation({ kind, cluster, onClose }: { kind: Kind; cluster: Cluster; onClose: () => void }) {
-  const dialog = useRef<HTMLDialogElement>(null);
-  const titleId = useId();
-  // A key of its own, so that the dialog never shows the preview of an earlier one.
-  const key = useRef(`preview ${performance.now()}`).current;
-  const preview = useLive(key, () => simulate(kind, cluster));
-  const { attempt, isBusy, problem } = useAttempt();
-  useEffect(() => dialog.current?.showModal(), []);
-  const submit = (event: SubmitEvent): void => {
-    event.preventDefault();
-    const minutes = Number(new FormData(event.currentTarget as HTMLFormElement).get("minutes"));
-    void attempt(async () => {
-      await perform(kind, cluster, minutes);
-      dialog.current?.close();
-    });
-  };
+interface ButtonsProps {
+  readonly cluster: Cluster;
+  readonly choose: (kind: ClusterAction) => void;
+  /** In a list, each button names its cluster for screen readers, and maintenance is left out. */
+  readonly isInList?: true;
+}
+
+export function ClusterButtons({ cluster, choose, isInList }: ButtonsProps): VNode {
+  const kinds: ClusterAction[] = [cluster.draining ? "Undrain" : "Drain"];
+  if (!isInList) kinds.push(cluster.maintenance ? "End maintenance" : "Start maintenance");
+  // Only its sites file can remove a declared cluster.
+  if (!cluster.declared) kinds.push("Remove");
   return (
-    <dialog ref={dialog} aria-labelledby={titleId} class="confirmation" onClose={onClose}>
-      <form onSubmit={submit}>
-        <h2 id={titleId}>
-          {kind}: {cluster.cluster_id}
-        </h2>
-        <p>{EFFECTS[kind]}</p>
-        {preview.data ? <Moves of={preview.data} /> : !preview.problem && <Waiting />}
-        {!preview.data && preview.problem && <p class="failing">There is no preview: {preview.problem.detail}</p>}
-        <Notice problem={problem.value} />
-        <div class="row">
-          {kind === "Start maintenance" && (
-            <label>
-              Duration
-              <select name="minutes">
-                {Object.entries(MINUTES).map(([name, minutes]) => (
-                  <option key={name} value={minutes}>
-                    {name}
-                  </option>
-                ))}
-              </select>
-            </label>
-          )}
-          <button type="button" onClick={() => dialog.current?.close()}>
-            Cancel
-          </button>
-          <button type="submit" class="main" disabled={isBusy.value || !(preview.data || preview.problem)}>
-            {kind}
-          </button>
-        </div>
-      </form>
-    </dialog>
+    <>
+      {kinds.map((kind) => (
+        <button
+          key={kind}
+          type="button"
+          aria-haspopup="dialog"
+          aria-label={isInList && `${kind} ${cluster.cluster_id}`}
+          onClick={() => choose(kind)}
+        >
+          {kind} …
+        </button>
+      ))}
+    </>
   );
 }
 
-function simulate(kind: Kind, { cluster_id, draining, state, services: offered }: Cluster): Promise<Consequences> {
-  const services = offered.map(({ name }) => name);
-  if (kind === "Drain" || kind === "Start maintenance")
-    return answer(api.simulate.$post({ json: { drain: [cluster_id], services } }));
+interface ConfirmationProps {
+  readonly kind: ClusterAction;
+  readonly cluster: Cluster;
+  readonly onClose: () => void;
+}
+
+export function Confirmation({ kind, cluster, onClose }: ConfirmationProps): VNode {
+  // A key of its own, so that the dialog never shows the preview of an earlier one.
+  const key = useRef(`preview ${performance.now()}`).current;
+  const preview = useLive(key, () => simulate(kind, cluster));
+  const guard = useGuard(preview.data?.warnings.filter(isLoss).map(({ message }) => message) ?? []);
+  const { attempt, isBusy, problem } = useAttempt();
+  const submit = (given: FormData, close: () => void): void =>
+    void attempt(async () => {
+      await perform(kind, cluster, Number(given.get("minutes")));
+      close();
+    });
+  const isReady = (preview.data ?? preview.problem) !== null && !guard.isBlocking;
+  return (
+    <Dialog title={`${kind}: ${cluster.cluster_id}`} onClose={onClose} onSubmit={submit}>
+      <p>{EFFECTS[kind]}</p>
+      {preview.data ? <Moves of={preview.data} /> : !preview.problem && <Waiting />}
+      {!preview.data && preview.problem && <p class="failing">There is no preview: {preview.problem.detail}</p>}
+      {guard.question}
+      <Notice problem={problem.value} />
+      <div class="row">
+        {kind === "Start maintenance" && (
+          <label>
+            Duration
+            <select name="minutes">
+              {Object.entries(MINUTES).map(([name, minutes]) => (
+                <option key={name} value={minutes}>
+                  {name}
+                </option>
+              ))}
+            </select>
+          </label>
+        )}
+        <CloseDialog>Cancel</CloseDialog>
+        <button type="submit" class={guard.look} disabled={isBusy.value || !isReady}>
+          {kind}
+        </button>
+      </div>
+    </Dialog>
+  );
+}
+
+function simulate(kind: ClusterAction, cluster: Cluster): Promise<Consequences> {
+  if (kind !== "Undrain" && kind !== "End maintenance")
+    return answer(api.simulate.$post({ json: suppositionOfLoss(cluster) }));
+  const { cluster_id, draining, state } = cluster;
+  const services = cluster.services.map(({ name }) => name);
   // A cluster that is both drained and in maintenance returns only when both have ended.
   const staysOut = kind === "Undrain" ? state === "maintenance" : draining;
   return answer(api.simulate.$post({ json: { undrain: staysOut ? [] : [cluster_id], services } }));
 }
 
-async function perform(kind: Kind, cluster: Cluster, minutes: number): Promise<unknown> {
+async function perform(kind: ClusterAction, cluster: Cluster, minutes: number): Promise<unknown> {
   const { drain, undrain, maintenance } = api.clusters[":id"];
   const request = { param: { id: cluster.cluster_id }, header: {} };
   switch (kind) {
     case "Drain":
       return answer(drain.$post(request));
+    case "Remove":
+      return answer(api.clusters[":id"].$delete(request));
     case "Undrain":
       return answer(undrain.$post(request));
     case "End maintenance":
@@ -127,7 +153,7 @@ function Moves({ of: { moves, warnings } }: { of: Consequences }) {
   if (moves.length === 0 && warnings.length === 0) return <p class="dim">No clients would move.</p>;
   return (
     <>
-      <Warnings of={warnings} />
+      <Warnings of={warnings.filter((warning) => !isLoss(warning))} />
       <Table
         caption="Clients that would move"
         most={8}

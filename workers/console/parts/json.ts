@@ -1,6 +1,6 @@
 /** Parses and formats JSON values for forms and tables. */
 import { parseExactly } from "../../../hub-core/base/json/exact-json.ts";
-import { Refused } from "../api.ts";
+import { refusedInput } from "../api.ts";
 
 const SHOWN = 80;
 
@@ -11,7 +11,7 @@ export function jsonOf(text: string): unknown {
   } catch (error) {
     if (!/^\s*[[{"]/.test(text)) return text;
     const detail = error instanceof Error ? error.message : String(error);
-    throw new Refused({ type: "about:blank", title: "Invalid JSON", status: 0, code: "invalid_json", detail });
+    throw refusedInput("Invalid JSON", detail);
   }
 }
 

@@ -16,12 +16,21 @@ interface TableProps<Row> {
   readonly rows: readonly Row[];
   readonly keyOf: (row: Row) => string;
   readonly isSelected?: (row: Row) => boolean;
+  readonly isAlarming?: (row: Row) => boolean;
   /** Number of rows to show until the user clicks "Show all". */
   readonly most?: number;
 }
 
 /** The first column names the row. Wide tables scroll on their own, also by keyboard. */
-export function Table<Row>({ caption, columns, rows, keyOf, isSelected, most = Infinity }: TableProps<Row>) {
+export function Table<Row>({
+  caption,
+  columns,
+  rows,
+  keyOf,
+  isSelected,
+  isAlarming,
+  most = Infinity,
+}: TableProps<Row>) {
   const isAll = useSignal(false);
   const shown = isAll.value ? rows : rows.slice(0, most);
   const look = ({ isNumber }: Column<Row>): string | undefined => (isNumber ? "number" : undefined);
@@ -46,7 +55,7 @@ export function Table<Row>({ caption, columns, rows, keyOf, isSelected, most = I
           </thead>
           <tbody>
             {shown.map((row) => (
-              <tr key={keyOf(row)} class={isSelected?.(row) ? "selected" : undefined}>
+              <tr key={keyOf(row)} class={isSelected?.(row) ? "selected" : isAlarming?.(row) ? "alarming" : undefined}>
                 {columns.map((column, index) =>
                   index === 0 ? (
                     <th key={column.title} scope="row" class={look(column)}>

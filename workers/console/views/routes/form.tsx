@@ -1,9 +1,9 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { setQuery } from "../../address.ts";
+import { parsePlace } from "../../parts/place.ts";
 import type { Planet } from "../../planet.ts";
 import { useServices } from "../../services.ts";
 import { FILTER_FIELDS, FILTER_NAMES, type Question } from "./ask.ts";
-import { parsePlace } from "./place.ts";
 
 const STRATEGIES = {
   best: "best score",

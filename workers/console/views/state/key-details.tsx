@@ -5,14 +5,17 @@ import { useLive } from "../../live.ts";
 import { useAttempt } from "../../parts/attempt.ts";
 import { Empty } from "../../parts/empty.tsx";
 import { Facts } from "../../parts/facts.tsx";
+import { useGuard } from "../../parts/guard.tsx";
 import { jsonOf, pretty } from "../../parts/json.ts";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
 import { Value } from "../../parts/value.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
 import { mayWrite } from "../../session.ts";
-import { deleteKey, isStale, type KeyNow, putKey, readKey, type Source } from "./keys.ts";
+import { flagIn } from "./flag.ts";
+import { deleteKey, isStale, type KeyNow, putKey, readKey, type Source, typeLosses } from "./keys.ts";
 import { LeaseDetails } from "./leases.tsx";
+import { Switch } from "./switch.tsx";
 
 export function KeyDetails({ name, source }: { name: string; source: Source }) {
   const { group, consistency } = source;
@@ -45,9 +48,16 @@ export function KeyDetails({ name, source }: { name: string; source: Source }) {
                   }
             }
           />
-          {(data.siblings ?? [data.value]).map((value) => (
-            <Value key={pretty(value)} of={value} />
-          ))}
+          <Switch of={data} source={source}>
+            {(data.siblings ?? [data.value]).map((value) => (
+              <Value key={pretty(value)} of={value} />
+            ))}
+          </Switch>
+          {typeof data.value === "string" && flagIn(data.value) && (
+            <p class="hint">
+              This is a text. From 0.6.0 on, <code>state.flag</code> reads it as a boolean if its fallback is one.
+            </p>
+          )}
           {consistency === "stale" && <p class="hint">This value may be out of date, and writes fail.</p>}
           {mayWrite(name) && <Change of={data} group={group} isEventual={isEventual} />}
           {data.lease && consistency === "linearizable" && (
@@ -72,12 +82,21 @@ function Change({ of, group, isEventual }: { of: KeyNow; group: string; isEventu
   const { attempt, problem } = useAttempt();
   const draft = useSignal<Draft | null>(null);
   const isSure = useSignal(false);
+  const losses = useSignal<readonly string[]>([]);
+  const guard = useGuard(losses.value);
+  const edit = (next: Draft | null): void => {
+    draft.value = next;
+    losses.value = [];
+  };
   const save = (event: SubmitEvent): void => {
     event.preventDefault();
     const { text, version } = draft.value as Draft;
     void attempt(async () => {
-      await putKey(of.key, group, jsonOf(text), version);
-      draft.value = null;
+      const value = jsonOf(text);
+      if (!guard.isAccepted) losses.value = typeLosses(of, value);
+      if (losses.value.length > 0 && !guard.isAccepted) return;
+      await putKey(of.key, group, value, version);
+      edit(null);
     });
   };
   if (draft.value) {
@@ -92,34 +111,23 @@ function Change({ of, group, isEventual }: { of: KeyNow; group: string; isEventu
             spellcheck={false}
             required
             value={text}
-            onInput={(event) => {
-              draft.value = { text: event.currentTarget.value, version };
-            }}
+            onInput={(event) => edit({ text: event.currentTarget.value, version })}
           />
         </label>
         {version !== newest && (
           <p class="hint" role="status">
             The key changed while you were editing. Its current value is shown above.{" "}
-            <button
-              type="button"
-              onClick={() => {
-                draft.value = { text, version: newest };
-              }}
-            >
+            <button type="button" onClick={() => edit({ text, version: newest })}>
               Keep my edit
             </button>
           </p>
         )}
+        {guard.question}
         <div class="row">
-          <button type="submit" class="main">
+          <button type="submit" class={guard.look} disabled={guard.isBlocking}>
             Overwrite version {version}
           </button>
-          <button
-            type="button"
-            onClick={() => {
-              draft.value = null;
-            }}
-          >
+          <button type="button" onClick={() => edit(null)}>
             Cancel
           </button>
         </div>
@@ -131,12 +139,7 @@ function Change({ of, group, isEventual }: { of: KeyNow; group: string; isEventu
     <div class="change">
       <div class="row">
         {!isEventual && (
-          <button
-            type="button"
-            onClick={() => {
-              draft.value = { text: pretty(of.value), version: Number(of.version) };
-            }}
-          >
+          <button type="button" onClick={() => edit({ text: pretty(of.value), version: Number(of.version) })}>
             Edit …
           </button>
         )}

@@ -9,6 +9,7 @@ import { Notice } from "../../parts/notice.tsx";
 import { type Column, Table } from "../../parts/table.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
 import { type KeyNow, type Source, scopeOf } from "./keys.ts";
+import { Switch } from "./switch.tsx";
 
 export function KeyList({ source, prefix }: { source: Source; prefix: string }): VNode {
   const { group, consistency } = source;
@@ -30,8 +31,7 @@ export function KeyList({ source, prefix }: { source: Source; prefix: string }):
           keyOf={({ key }) => key}
           isSelected={({ key }) => key === queryParam("key") && group === (queryParam("scope") ?? "global")}
           columns={columns(
-            group,
-            isEventual,
+            source,
             keys.some(({ lease }) => lease),
           )}
         />
@@ -50,16 +50,19 @@ export function KeyLink({ name, scope }: { name: string; scope: string }): VNode
   return <a href={linkTo("state", { ...Object.fromEntries(place.value.query), scope, key: name })}>{name}</a>;
 }
 
-function columns(scope: string, isEventual: boolean, hasLeases: boolean): Column<KeyNow>[] {
+function columns(source: Source, hasLeases: boolean): Column<KeyNow>[] {
+  const [scope, isEventual] = [source.group, source.consistency === "eventual"];
   return [
     { title: "Key", cell: ({ key }) => <KeyLink name={key} scope={scope} /> },
     {
       title: "Value",
-      cell: ({ value, siblings }) =>
-        siblings ? (
-          <Badge state={`${siblings.length} concurrent values`} tone="doubtful" />
+      cell: (key) =>
+        key.siblings ? (
+          <Badge state={`${key.siblings.length} concurrent values`} tone="doubtful" />
         ) : (
-          <code class="short">{shown(value)}</code>
+          <Switch of={key} source={source}>
+            <code class="short">{shown(key.value)}</code>
+          </Switch>
         ),
     },
     ...(hasLeases ? [{ title: "Lease", cell: ({ lease }: KeyNow) => lease }] : []),

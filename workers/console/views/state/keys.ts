@@ -1,5 +1,6 @@
 /** Reads and writes single keys. URLs are built by hand, because key names need percent-encoding. */
 import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
+import { typeChange } from "../../../../lib/losses.ts";
 import type { ProblemBody } from "../../../edge/filters/http/index.ts";
 import { problemOf, Refused, send } from "../../api.ts";
 
@@ -62,6 +63,11 @@ export async function changeKey(key: string, change: object): Promise<KeyNow> {
 export async function deleteKey(key: string, group: string, version: number | null): Promise<void> {
   const headers: HeadersInit = version === null ? {} : { "if-match": `"${version}"` };
   await told(await send(pathOf(key, group, version === null ? "eventual" : "strong"), { method: "DELETE", headers }));
+}
+
+export function typeLosses(before: KeyNow, after: unknown): string[] {
+  const change = typeChange(before.value, after);
+  return change === null ? [] : [`${before.key} ${change}. A program that reads it may misread the new value`];
 }
 
 export const isStale = (problem: ProblemBody | null): boolean => problem?.code === "version_mismatch";

@@ -24,6 +24,10 @@ const faultSchema = z.looseObject({
   namespace: z.string().nullable(),
   region: z.string().nullable(),
   cluster_id: z.string().nullable(),
+  has_vanished: z
+    .boolean()
+    .optional()
+    .openapi({ description: "The service lost its last cluster while it had visitors" }),
   began_at: z.iso.datetime(),
   ended_at: z.iso.datetime().nullable(),
   outcome: z.enum(FAULT_OUTCOMES).nullable(),

@@ -1,5 +1,5 @@
-import type { Traffic } from "../../../../hub-core/services/traffic/answers.ts";
-import { isFailing, stepsOf, sumOf, type Trend } from "../../figures.ts";
+import type { Traffic } from "../../../hub-core/services/traffic/answers.ts";
+import { isFailing, stepsOf, sumOf, type Trend } from "../figures.ts";
 
 const HEIGHT = 20;
 const LEAST_HEIGHT = 2;
