@@ -130,7 +130,7 @@ test("an operator adds clusters, and sees the edge's refusal or the result of th
   await dialog.getByRole("alert").getByText("did you mean Dublin").first().waitFor();
   await visitor.findsItGood();
   await add({ Place: "Dublin" });
-  await dialog.getByText(`${payUrl}/health has answered`).waitFor();
+  await dialog.getByText(`${payUrl}/health has passed`).waitFor();
   await dialog.getByRole("button", { name: "Close" }).click();
   await rowOf("Clusters", "pay-1").filter({ hasText: payUrl }).getByText("eu-west").waitFor();
 
@@ -174,6 +174,7 @@ test("replacing, draining or removing the last healthy cluster needs a second st
   expect(await dialog.getByRole("button", { name: "Replace" }).isDisabled()).toBe(true);
   await dialog.getByLabel("I accept this loss").check();
   await dialog.getByRole("button", { name: "Replace" }).click();
+  await dialog.getByText("has passed").waitFor();
   await dialog.getByRole("button", { name: "Close" }).click();
   await rowOf("Clusters", "pay-1").getByText("pay@1.3.0").waitFor();
 

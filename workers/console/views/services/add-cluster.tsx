@@ -1,17 +1,15 @@
 /** The dialog that registers a cluster, and then shows the result of its first check. */
 import { useSignal } from "@preact/signals";
 import type { VNode } from "preact";
-import { useId, useRef } from "preact/hooks";
+import { useId } from "preact/hooks";
 import type { ClusterTotals } from "../../../../hub-core/catalog/registry/requests/answers.ts";
 import { answer, api } from "../../api.ts";
-import { milliseconds } from "../../figures.ts";
-import { now, useLive } from "../../live.ts";
 import { useAttempt } from "../../parts/attempt.ts";
-import { Badge } from "../../parts/badge.tsx";
 import { CloseDialog, Dialog } from "../../parts/dialog.tsx";
 import { useGuard } from "../../parts/guard.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { session } from "../../session.ts";
+import { type Added, FirstCheck } from "./first-check.tsx";
 import { clusterWith, type Fields, lossesOf, registrationOf } from "./registration.ts";
 
 const FIELDS: Readonly<Record<keyof Fields, { label: string; hint: string; isRequired?: true }>> = {
@@ -20,10 +18,8 @@ const FIELDS: Readonly<Record<keyof Fields, { label: string; hint: string; isReq
   namespace: { label: "Namespace", hint: "Without one, it is default" },
   place: { label: "Place", hint: "A city, an airport or a cloud region" },
   endpoint: { label: "Endpoint", hint: "The URL of the copy. Separate several with spaces", isRequired: true },
-  check: { label: "Check", hint: "A path such as /health, or a URL" },
+  check: { label: "Check", hint: "A path from the root, such as /health, or a URL" },
 };
-/** A cluster starts as passing, and its state changes only after a second failed check. */
-const CHECKS_MS = 3_000;
 
 interface AddClusterProps {
   readonly service: string | null;
@@ -35,7 +31,7 @@ interface AddClusterProps {
 export function AddCluster({ service, namespace, known, onClose }: AddClusterProps): VNode {
   const typed = useSignal<Partial<Fields>>({ ...(service && { service }), ...(namespace && { namespace }) });
   const losses = useSignal<readonly string[]>([]);
-  const added = useSignal<{ readonly id: string; readonly hasPlace: boolean } | null>(null);
+  const added = useSignal<Added | null>(null);
   const guard = useGuard(losses.value);
   const { attempt, isBusy, problem } = useAttempt();
   const hintId = useId();
@@ -49,8 +45,9 @@ export function AddCluster({ service, namespace, known, onClose }: AddClusterPro
       losses.value = await lossesOf(before, json);
       return;
     }
-    const { cluster_id } = await answer(api.clusters.$post({ header: {}, json }));
-    added.value = { id: cluster_id, hasPlace: fields.place.trim() !== "" };
+    const sentAt = performance.now();
+    const { cluster_id: id, hub_id: hub } = await answer(api.clusters.$post({ header: {}, json }));
+    added.value = { id, hub, sentAt, hasPlace: fields.place.trim() !== "" };
   };
   if (added.value)
     return (
@@ -106,36 +103,4 @@ function usualNamespace(typed: string, known: ClusterTotals["services"]): string
   const namespaces = new Set((namesakes.length > 0 ? namesakes : known).map(({ namespace }) => namespace));
   const [only = ""] = namespaces.size === 1 ? namespaces : (session.value?.namespaces ?? []);
   return only.endsWith("*") ? "" : only;
-}
-
-function FirstCheck({ id, hasPlace }: { id: string; hasPlace: boolean }): VNode {
-  const began = useRef(Date.now()).current;
-  const { data: cluster, problem } = useLive(`added ${id} ${began}`, () => clusterWith(id), 1_000);
-  const check = cluster?.health_check;
-  const isSettled = now.value - began >= CHECKS_MS;
-  return (
-    <div role="status" class="first-check">
-      <Notice problem={problem} />
-      {cluster && (
-        <p>
-          It is in the namespace {cluster.namespace} and the region {cluster.region}
-          {!hasPlace && ", at the place of its hub"}.
-        </p>
-      )}
-      {cluster && !check ? (
-        <p class="failing">It has no check, so nobody will notice its failure.</p>
-      ) : cluster && cluster.state !== "passing" ? (
-        <p>
-          <Badge state={cluster.state} /> {cluster.reason}.{" "}
-          {cluster.check_failing && `The hub requests ${check?.url}. If that is wrong, add the cluster again.`}
-        </p>
-      ) : cluster?.check_rtt_ms != null && isSettled ? (
-        <p>
-          <Badge state="passing" /> {check?.url} has answered in {milliseconds(cluster.check_rtt_ms)}.
-        </p>
-      ) : (
-        <p class="dim">Waiting for its first check …</p>
-      )}
-    </div>
-  );
 }
