@@ -7,6 +7,7 @@ import { booleanIn } from "../hub-core/base/input/boolean-text.ts";
 import { plainNumber } from "../hub-core/base/json/exact-json.ts";
 import { greatCircleKm } from "../hub-core/base/network/great-circle.ts";
 import { type Coordinates, DEFAULT_NAMESPACE } from "../hub-core/base/types.ts";
+import { isDegraded } from "../hub-core/base/wire/causes.ts";
 
 interface Offer {
   readonly name: string;
@@ -55,6 +56,11 @@ export function suppositionOfLoss({ cluster_id, services }: Pick<Replaced, "clus
 
 export function isLoss(warning: { readonly code: string }): boolean {
   return LOSS_CODES.includes(warning.code);
+}
+
+/** True if clients may depend on the cluster. A critical one that still answers may be its service's last resort. */
+export function isInUse({ state, reason }: { readonly state: string; readonly reason: string }): boolean {
+  return state === "critical" ? isDegraded(reason) : state !== "draining";
 }
 
 /** The services that a registration would take the cluster out of. */

@@ -104,7 +104,7 @@ const OPEN_TO_INFRA = [
   "hub-core/services/store/feed.ts",
   "hub-core/services/traffic/{answers,feed-pace,figures,rows}.ts",
   "hub-core/sites/{dns/answers,dns/text,outside/check,site-hosts}.ts",
-  "hub-core/protocols/consensus/recovery.ts",
+  "hub-core/protocols/consensus/{limits,recovery}.ts",
   "hub-core/hub/left-behind.ts",
 ];
 

@@ -63,7 +63,8 @@ test("a receiver in the wrong namespace causes a warning, and its test message n
   expect(await apply(FILE.replace("namespace: shop\n", ""))).toMatchObject({ code: 0, stderr: WARNING });
   expect(await mpreg("notifications test")).toEqual({ code: 0, stdout: "chat: delivered\n", stderr: WARNING });
   expect(messages.splice(0)).toEqual([expect.stringContaining("clusters but no receiver: shop.")]);
-  expect(await apply("notifications: []")).toMatchObject({ code: 0, stderr: WARNING });
+  const stderr = `warning: the namespace default would lose the receiver chat\n${WARNING}`;
+  expect(await apply("notifications: []")).toMatchObject({ code: 0, stderr });
 });
 
 test("the guide's file leaves the cluster alone, and its receiver gets the test and the alert", async () => {

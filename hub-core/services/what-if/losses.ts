@@ -1,6 +1,7 @@
 /** Asks what the loss of each cluster and each region would do to each service. */
 
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
+import { serviceName } from "../../base/service-name.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { packedCluster } from "../../base/wire/catalog.ts";
 import { namesAt, positionsOf } from "../../base/wire/causes.ts";
@@ -15,7 +16,7 @@ import { type Policy, policyOf } from "./policy.ts";
 import { type ClientGroup, clientGroupsOf, presentTraffic } from "./traffic.ts";
 import { type HubUsage, Usages } from "./usage.ts";
 import type { Present } from "./what-if.ts";
-import { overloadText, serviceName } from "./wording.ts";
+import { overloadText } from "./wording.ts";
 
 export interface WeakSpot {
   readonly namespace: string;

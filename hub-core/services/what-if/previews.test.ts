@@ -53,6 +53,14 @@ test("WHATIF-1: a site's visitors move from their own place, and add their laten
   expect(said).toEqual(["web: web-virginia would be at 140 %"]);
 });
 
+test("WHATIF-3: an ejected cluster does not count as the one that is left", () => {
+  const failingEndpoints = [{ index: 0, reason: "", cause: "ejection", ejected: "1" }] as const;
+  const ejected = { endpoints: [{ url: "https://tokyo.example", weight: 1 }], failingEndpoints };
+  const present = presentOf([at("london"), at("tokyo", {}, ejected)]);
+  expect(preview(present, { drain: ["web-london"] }).said).toEqual(["web: no healthy cluster would be left"]);
+  expect(preview(present, { drain: ["web-tokyo"] }).said).toEqual([]);
+});
+
 test("WHATIF-1: requests that are both counted and reported count once, and an idle cluster adds no load", () => {
   const present = presentOf([at("london", { capacity: 100, load: 0.3 }), at("virginia", { capacity: 100 })]);
   const { loads } = preview(present, { drain: ["web-london"] }, [served("web-london", { "eu-west": 600 })]);

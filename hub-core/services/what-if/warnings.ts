@@ -1,5 +1,6 @@
 /** Finds what makes a simulated change unsafe. A fault that exists before the change causes no warning. */
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import { noClusterText, serviceName } from "../../base/service-name.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { armsOf, isOn, sidesOf } from "../../catalog/routing/index.ts";
 import { serviceKey } from "../active/lease.ts";
@@ -8,7 +9,7 @@ import { type Flow, offerKey } from "./flow.ts";
 import { type Policy, serversIn } from "./policy.ts";
 import type { ClientGroup } from "./traffic.ts";
 import type { Change, Load } from "./what-if.ts";
-import { noClusterText, overloadText, percent, serviceName } from "./wording.ts";
+import { overloadText, percent } from "./wording.ts";
 
 export const WARNING_CODES = [
   "no_cluster_left",

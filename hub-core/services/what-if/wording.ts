@@ -1,13 +1,5 @@
 /** The phrases that warnings, weak spots and notifications share. */
-import { type ClusterId, DEFAULT_NAMESPACE } from "../../base/types.ts";
-
-export function serviceName({ namespace, service }: { readonly namespace: string; readonly service: string }): string {
-  return namespace === DEFAULT_NAMESPACE ? service : `${namespace}/${service}`;
-}
-
-export function noClusterText(service: Parameters<typeof serviceName>[0]): string {
-  return `${serviceName(service)}: no healthy cluster would be left`;
-}
+import type { ClusterId } from "../../base/types.ts";
 
 export function percent(part: number): string {
   return `${Number((100 * part).toFixed(part < 0.1 ? 2 : 0))} %`;

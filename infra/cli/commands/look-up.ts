@@ -3,11 +3,11 @@ import type { BodyOf } from "../../../client/typed.ts";
 import { type ApiCall, callOk, problemIn, type Target } from "../../base/api.ts";
 import { CommandError } from "../../base/errors.ts";
 
-export const LOOK_UP_WITHIN_MS = 2_000;
+export const LOOK_UP_WITHIN_MS = 4_000;
 
 /** Returns undefined if the edge refuses the call, or does not answer in time. */
-export function lookUp<R>(target: Target, made: ApiCall<R>): Promise<BodyOf<R> | undefined> {
-  return callOk(target, made, { timeoutMs: LOOK_UP_WITHIN_MS }).catch(() => undefined);
+export function lookUp<R>(target: Target, made: ApiCall<R>, hub?: string): Promise<BodyOf<R> | undefined> {
+  return callOk(target, made, { hub, timeoutMs: LOOK_UP_WITHIN_MS }).catch(() => undefined);
 }
 
 /** Adds a line to a refusal with one of these codes. `hint` is called only then, because it may need look-ups. */

@@ -8,13 +8,12 @@ import { type Consent, guard } from "../guard.ts";
 import { print, progress, withProgress } from "../output.ts";
 import type { TargetOptions } from "../target.ts";
 import { consequencesText, warningLines } from "./consequences-text.ts";
+import { LOOK_UP_WITHIN_MS } from "./look-up.ts";
 
 export interface PreviewOptions extends TargetOptions, Consent {
   readonly dryRun?: boolean;
 }
 
-/** A change may be urgent, so its guard waits only briefly for an answer. */
-export const LOOK_UP = { timeoutMs: 4_000 } as const;
 /** The change itself is then refused with a better message. */
 const WRONG_NAMES = ["id_unknown", "not_single_active"];
 /** A simulation of 20,000 clusters takes seconds, and may have to wait for another. */
@@ -55,7 +54,7 @@ export async function guardChange(
 async function warningsAbout(target: Target, change: Supposition): Promise<Consequences["warnings"]> {
   try {
     // An older edge reports no warnings.
-    return (await simulated(target, change, LOOK_UP)).warnings ?? [];
+    return (await simulated(target, change, { timeoutMs: LOOK_UP_WITHIN_MS })).warnings ?? [];
   } catch (error) {
     if (!WRONG_NAMES.includes(problemIn(error).code ?? ""))
       progress("note: the effect of this change could not be predicted");

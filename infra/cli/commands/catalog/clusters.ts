@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import type { Cluster } from "../../../../client/answers.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
-import { suppositionOfLoss } from "../../../../lib/losses.ts";
+import { isInUse, suppositionOfLoss } from "../../../../lib/losses.ts";
 import { call, callOk, type InputOf, segment, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
 import { allClusters, nameOf, recordOf } from "../../catalog.ts";
@@ -14,7 +14,7 @@ import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from 
 import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
 import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
-import { isInUse, lastCopyLosses, withOpenServices } from "./last-copy.ts";
+import { lastCopyLosses, withOpenServices } from "./last-copy.ts";
 
 type Write = (cluster: ClusterApi, input: Input) => ReturnType<ClusterApi["drain"]["$post"]>;
 

@@ -1,11 +1,9 @@
 /** Finds services without a healthy cluster. It reads only a few records, so it also works in a large catalog. */
 import type { Cluster } from "../../../../client/answers.ts";
-import { isDegraded } from "../../../../hub-core/base/wire/causes.ts";
-import type { ServiceName } from "../../../../hub-core/services/active/lease.ts";
+import { type NamedService, noClusterText, serviceName } from "../../../../hub-core/base/service-name.ts";
 import { servicesOf as servicesOfSite } from "../../../../hub-core/services/declaration/service-hosts.ts";
-import { noClusterText, serviceName } from "../../../../hub-core/services/what-if/wording.ts";
-import { call, type Target } from "../../../base/api.ts";
-import { LOOK_UP } from "../preview.ts";
+import type { Target } from "../../../base/api.ts";
+import { lookUp } from "../look-up.ts";
 
 interface Offering extends Pick<Cluster, "cluster_id" | "namespace"> {
   readonly services: readonly { readonly name: string }[];
@@ -22,28 +20,23 @@ export async function lastCopyLosses(target: Target, cluster: Offering): Promise
 /** Leaves out the services whose sites are all in maintenance, because those expect no visitors. */
 export async function withOpenServices(target: Target, cluster: Cluster): Promise<Cluster> {
   const query = { namespace: cluster.namespace, clusters: "count" } as const;
-  const list = await call(target, ({ api }) => api.sites.$get({ query }), LOOK_UP).catch(() => null);
+  const list = await lookUp(target, ({ api }) => api.sites.$get({ query }));
   const isClosed = ({ name }: { readonly name: string }): boolean => {
-    const sites = list?.ok ? list.body.sites.filter((site) => servicesOfSite(site).includes(name)) : [];
+    const sites = list?.sites.filter((site) => servicesOfSite(site).includes(name)) ?? [];
     return sites.length > 0 && sites.every(({ maintenance_since }) => maintenance_since);
   };
   return { ...cluster, services: cluster.services.filter((service) => !isClosed(service)) };
 }
 
 /** Looks at the services of the first clusters that are critical or drained. */
-export async function unservedServices(target: Target): Promise<ServiceName[]> {
+export async function unservedServices(target: Target): Promise<NamedService[]> {
   const pages = await Promise.all((["critical", "draining"] as const).map((state) => pageOf(target, { state })));
   const doubtful = pages.flatMap((page) => page?.clusters ?? []).flatMap(servicesOf);
   const distinct = new Map(doubtful.map((each) => [serviceName(each), each]));
   return withoutHealthy(target, [...distinct.values()].slice(0, MOST_SERVICES));
 }
 
-/** A critical cluster that still answers may be its service's last resort. */
-export function isInUse({ state, reason }: Pick<Cluster, "state" | "reason">): boolean {
-  return state === "critical" ? isDegraded(reason) : state !== "draining";
-}
-
-async function withoutHealthy(target: Target, all: readonly ServiceName[], except?: string): Promise<ServiceName[]> {
+async function withoutHealthy(target: Target, all: readonly NamedService[], except?: string): Promise<NamedService[]> {
   const found = all.map(async (name) => {
     const counts = (cluster: Cluster): boolean => cluster.cluster_id !== except && isHealthyFor(cluster, name.service);
     for (const state of ["passing", "warning"] as const) {
@@ -56,16 +49,15 @@ async function withoutHealthy(target: Target, all: readonly ServiceName[], excep
   return (await Promise.all(found)).flat();
 }
 
-async function pageOf(
+function pageOf(
   target: Target,
-  filter: Partial<ServiceName> & Pick<Cluster, "state">,
-): Promise<{ readonly clusters: readonly Cluster[]; readonly next_cursor: string | null } | null> {
+  filter: Partial<NamedService> & Pick<Cluster, "state">,
+): Promise<{ readonly clusters: readonly Cluster[]; readonly next_cursor: string | null } | undefined> {
   const query = { ...filter, limit: PAGE };
-  const page = await call(target, ({ api }) => api.clusters.$get({ query }), LOOK_UP).catch(() => null);
-  return page?.ok ? page.body : null;
+  return lookUp(target, ({ api }) => api.clusters.$get({ query }));
 }
 
-function servicesOf({ namespace, services }: Offering): ServiceName[] {
+function servicesOf({ namespace, services }: Offering): NamedService[] {
   return services.map(({ name }) => ({ namespace, service: name }));
 }
 

@@ -1,23 +1,42 @@
 /** Guards `mpreg register`, which replaces all fields of a cluster whose id exists. */
-import type { z } from "zod";
+
+import { z } from "zod";
 import type { Cluster } from "../../../../client/answers.ts";
 import { checkedUrls } from "../../../../hub-core/base/checks/endpoints.ts";
+import type { HealthCheck } from "../../../../hub-core/base/config/keys/health-check.ts";
+import { withLongForms } from "../../../../hub-core/base/config/keys/short-forms.ts";
+import { idSchema } from "../../../../hub-core/base/input/schemas.ts";
 import { isTunnel } from "../../../../hub-core/base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
-import type { registrationSchema } from "../../../../hub-core/catalog/registry/index.ts";
-import { abandonedServices, replacementLosses } from "../../../../lib/losses.ts";
-import { call, segment, type Target } from "../../../base/api.ts";
+import { abandonedServices, isInUse, type Replacement, replacementLosses } from "../../../../lib/losses.ts";
+import { segment, type Target } from "../../../base/api.ts";
 import { type Consent, guard } from "../../guard.ts";
-import { LOOK_UP } from "../preview.ts";
-import { isInUse, lastCopyLosses } from "./last-copy.ts";
+import { LOOK_UP_WITHIN_MS, lookUp } from "../look-up.ts";
+import { lastCopyLosses } from "./last-copy.ts";
 
-export type Registration = z.output<typeof registrationSchema>;
+export interface Registration extends Replacement {
+  readonly cluster_id: string;
+  readonly health_check?: HealthCheck | undefined;
+}
 
-/** Null if there is none, or if the edge does not say. */
-export async function registeredAs(target: Target, id: string): Promise<Cluster | null> {
+const requiredLists = z.object({
+  endpoints: z.array(z.object({ url: z.string() })).min(1),
+  services: z.array(z.object({ name: z.string() })).min(1),
+});
+
+/** Undefined for a body that the edge will refuse, because it lacks a required field. */
+export function registrationIn(body: unknown): Registration | undefined {
+  const expanded = withLongForms(body);
+  const given = (expanded.ok ? (expanded.body ?? {}) : {}) as Partial<Registration>;
+  const cluster_id = idSchema.safeParse(given.cluster_id).data;
+  const isComplete = requiredLists.safeParse(given).success;
+  return cluster_id && isComplete ? { ...(given as Registration), cluster_id } : undefined;
+}
+
+/** Undefined if there is none, or if the edge does not say. */
+export function registeredAs(target: Target, id: string): Promise<Cluster | undefined> {
   const param = { id: segment(id) };
-  const found = await call(target, ({ api }) => api.clusters[":id"].$get({ param }), LOOK_UP).catch(() => null);
-  return found?.ok ? found.body : null;
+  return lookUp(target, ({ api }) => api.clusters[":id"].$get({ param }));
 }
 
 export async function guardReplacement(
@@ -46,8 +65,8 @@ export async function guardReplacement(
 }
 
 async function hubPlaces(target: Target): Promise<Cluster["coordinates"][] | undefined> {
-  const status = await call(target, ({ api }) => api.registry.status.$get(), LOOK_UP).catch(() => null);
-  return status?.ok ? status.body.hubs.map(({ coordinates }) => coordinates) : undefined;
+  const status = await lookUp(target, ({ api }) => api.registry.status.$get());
+  return status?.hubs.map(({ coordinates }) => coordinates);
 }
 
 /** A hub checks only what is registered, so this machine tries the new address of a service's last healthy cluster. */
@@ -59,7 +78,7 @@ async function brokenMove(target: Target, before: Cluster, after: Registration):
   const losses = await lastCopyLosses(target, before);
   if (losses.length === 0) return [];
   const { check, checkConnection } = await import("../../../agent/check.ts");
-  const options = after.health_check && { ...after.health_check, timeout_ms: LOOK_UP.timeoutMs };
+  const options = after.health_check && { ...after.health_check, timeout_ms: LOOK_UP_WITHIN_MS };
   const results = await Promise.all(next.map((url) => (options ? check(url, options) : checkConnection(url))));
   if (results.some(({ problem }) => problem === null)) return [];
   return [`${id} works now, but would fail when tried from this machine: ${results[0]?.problem}`, ...losses];

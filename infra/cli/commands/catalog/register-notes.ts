@@ -1,13 +1,13 @@
 /** Reports the mistakes that `mpreg register` can see only after the hub has accepted a cluster. */
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../../../hub-core/base/types.ts";
-import { REASONS } from "../../../../hub-core/base/wire/causes.ts";
+
 import { sleep } from "../../../../lib/waits.ts";
-import { call, type Target } from "../../../base/api.ts";
+import type { Target } from "../../../base/api.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { progress } from "../../output.ts";
 import { suggestion } from "../../parse-name.ts";
 import { visibleLine } from "../../visible.ts";
-import { LOOK_UP } from "../preview.ts";
+import { lookUp } from "../look-up.ts";
 import { type Registration, registeredAs } from "./register-guard.ts";
 
 const FIRST_CHECK_WITHIN_MS: DurationMs = 4_000;
@@ -40,15 +40,15 @@ export async function reportFirstCheck(target: Target, hub: string, sent: Regist
 
 async function lastCheck(target: Target, hub: string, id: string, sentAt: number): Promise<Failure> {
   const query = { cluster: id, hubs: "own" } as const;
-  const use = await call(target, ({ api }) => api.traffic.use.$get({ query }), { ...LOOK_UP, hub }).catch(() => null);
+  const use = await lookUp(target, ({ api }) => api.traffic.use.$get({ query }), hub);
   const isNew = ({ age_ms }: { readonly age_ms: DurationMs }): boolean => age_ms <= performance.now() - sentAt;
-  const readiness = use?.ok ? use.body.views.find((view) => view.readiness)?.readiness : undefined;
+  const readiness = use?.views.find((view) => view.readiness)?.readiness;
   if (readiness?.failed_check) return isNew(readiness.failed_check) ? readiness.failed_check.reason : undefined;
   if (readiness?.fault === null) return isNew(readiness) ? null : undefined;
   // An older hub, and one that is asked with an agent's token, shows a failure only once the cluster is critical.
   const cluster = await registeredAs(target, id);
   const hasFailed = cluster?.check_failing && isNew(cluster);
-  return hasFailed ? cluster.reason.replace(REASONS.check, "") : undefined;
+  return hasFailed ? cluster.reason : undefined;
 }
 
 function adviceFor({ endpoints, health_check: check }: Registration): string {
@@ -65,16 +65,16 @@ export async function newServiceNotes(target: Target, sent: Registration): Promi
   const { namespace = DEFAULT_NAMESPACE } = sent;
   const notes = sent.services.map(async ({ name: service }) => {
     const offering = (query: { readonly namespace?: string }) =>
-      call(target, ({ api }) => api.clusters.$get({ query: { ...query, service, limit: "1" } }), LOOK_UP);
+      lookUp(target, ({ api }) => api.clusters.$get({ query: { ...query, service, limit: "1" } }));
     const own = await offering({ namespace });
-    if (!own.ok || own.body.clusters.length > 0) return [];
-    const anywhere = await offering({});
-    const [other] = anywhere.ok ? anywhere.body.clusters : [];
+    if (own?.clusters.length !== 0) return [];
+    const other = (await offering({}))?.clusters[0];
+
     const isNew = `note: ${service} is a new service in the namespace ${namespace}`;
     if (other) return [`${isNew}. The one in ${other.namespace} needs --namespace ${other.namespace}`];
-    const page = await call(target, ({ api }) => api.services.$get({ query: { limit: PAGE } }), LOOK_UP);
-    const hint = suggestion(service, page.ok ? page.body.services.map(({ name }) => name) : []);
+    const page = await lookUp(target, ({ api }) => api.services.$get({ query: { limit: PAGE } }));
+    const hint = suggestion(service, page?.services.map(({ name }) => name) ?? []);
     return hint ? [isNew + hint] : [];
   });
-  return (await Promise.all(notes).catch(() => [])).flat();
+  return (await Promise.all(notes)).flat();
 }

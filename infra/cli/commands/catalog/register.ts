@@ -12,7 +12,7 @@ import { LAST_TIER } from "../../../../hub-core/base/input/ranking-metadata.ts";
 import { endpointUrlSchema } from "../../../../hub-core/base/input/schemas.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import { isHttp } from "../../../../hub-core/base/network/endpoint-address.ts";
-import { writtenRegistrationSchema } from "../../../../hub-core/catalog/registry/index.ts";
+
 import { readCheck } from "../../../../hub-core/services/files/check.ts";
 import { agentKeysIn, readRegistration } from "../../../../hub-core/services/files/registration-file.ts";
 import { type OfferedService, offeredService, SERVICE_FORM } from "../../../../lib/parse-service.ts";
@@ -31,7 +31,7 @@ import { DAY_MS, durationMs, spoken } from "../../parse-time.ts";
 import { mpregLine } from "../../shell.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { webAddress } from "../../web-address.ts";
-import { guardReplacement, registeredAs } from "./register-guard.ts";
+import { guardReplacement, registeredAs, registrationIn } from "./register-guard.ts";
 import { explainMissingPlace, newServiceNotes, reportFirstCheck } from "./register-notes.ts";
 
 interface RegisterOptions extends TargetOptions, Consent {
@@ -111,7 +111,7 @@ async function register(options: RegisterOptions, command: Command): Promise<voi
     clusterRegion === undefined ? given : { ...(given as object), region: await regionAt(target, clusterRegion) };
   // A file may hold anything. The edge validates it.
   const json = body as InputOf<EdgeApi["api"]["clusters"]["$post"]>["json"];
-  const sent = writtenRegistrationSchema.safeParse(json).data;
+  const sent = registrationIn(json);
   const before = sent && (await registeredAs(target, sent.cluster_id));
   if (sent && before) await guardReplacement(target, before, sent, options);
   const notes = sent && !before ? await newServiceNotes(target, sent) : [];

@@ -2,8 +2,8 @@
 
 import { askNode, runningNodes } from "../../../../addons/servers/node/node-access.ts";
 import type { Cluster, Health, HubStatus, ListedHub } from "../../../../client/answers.ts";
-import type { ServiceName } from "../../../../hub-core/services/active/lease.ts";
-import { serviceName } from "../../../../hub-core/services/what-if/wording.ts";
+import type { NamedService } from "../../../../hub-core/base/service-name.ts";
+import { serviceName } from "../../../../hub-core/base/service-name.ts";
 import { call, type Target } from "../../../base/api.ts";
 import { firstOf, wrapped } from "../../table.ts";
 import type { TargetOptions } from "../../target.ts";
@@ -149,7 +149,7 @@ export function sickClusterLines(clusters: readonly Cluster[]): string[] {
   return section("sick endpoints", lines);
 }
 
-export function unservedLines(services: readonly ServiceName[]): string[] {
+export function unservedLines(services: readonly NamedService[]): string[] {
   return section("services without a healthy cluster", services.map(serviceName));
 }
 

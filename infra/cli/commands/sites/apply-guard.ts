@@ -1,9 +1,9 @@
 /** Guards `mpreg apply` and `mpreg rollback`, which replace all that a namespace declares. */
 import type { Applied, Change } from "../../../../hub-core/apply/answers.ts";
-import { noClusterText } from "../../../../hub-core/services/what-if/wording.ts";
-import { call, type Target } from "../../../base/api.ts";
+import { noClusterText } from "../../../../hub-core/base/service-name.ts";
+import type { Target } from "../../../base/api.ts";
 import { type Consent, guard } from "../../guard.ts";
-import { LOOK_UP } from "../preview.ts";
+import { lookUp } from "../look-up.ts";
 
 /** `planned` is the answer to a dry run. */
 export async function guardApply(target: Target, planned: Applied, consent: Consent, advice: string): Promise<void> {
@@ -35,6 +35,6 @@ function listed(kind: Change["kind"], changes: readonly Change[]): string {
 /** Draining a cluster is the documented step before its removal. */
 async function unusedClusters(target: Target, namespace: string): Promise<string[]> {
   const query = { namespace, state: "draining", limit: "1000" } as const;
-  const page = await call(target, ({ api }) => api.clusters.$get({ query }), LOOK_UP).catch(() => null);
-  return page?.ok ? page.body.clusters.map(({ cluster_id }) => cluster_id) : [];
+  const page = await lookUp(target, ({ api }) => api.clusters.$get({ query }));
+  return page?.clusters.map(({ cluster_id }) => cluster_id) ?? [];
 }

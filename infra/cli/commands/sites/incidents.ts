@@ -1,8 +1,8 @@
 /** `mpreg incidents`: lists incidents, shows the evidence of one, or ends it. */
 import type { Command } from "commander";
 import type { Incident } from "../../../../client/answers.ts";
+import { serviceName } from "../../../../hub-core/base/service-name.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
-import { serviceName } from "../../../../hub-core/services/what-if/wording.ts";
 import { callOk, segment } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";

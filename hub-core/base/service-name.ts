@@ -1,0 +1,15 @@
+/** The names and phrases with which hubs, commands and the console speak of a service. */
+import { DEFAULT_NAMESPACE } from "./types.ts";
+
+export interface NamedService {
+  readonly namespace: string;
+  readonly service: string;
+}
+
+export function serviceName({ namespace, service }: NamedService): string {
+  return namespace === DEFAULT_NAMESPACE ? service : `${namespace}/${service}`;
+}
+
+export function noClusterText(service: NamedService): string {
+  return `${serviceName(service)}: no healthy cluster would be left`;
+}
