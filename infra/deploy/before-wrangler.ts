@@ -55,8 +55,7 @@ async function refusal(): Promise<string | null> {
     warn: console.error,
   };
   const reason = await uploadRefusal(deployable, upload);
-  // A file of 0.4.0 stays as it is, because that version would take the guard for the user's account.
-  if (reason === null && split) await guardFile(deployable, upload);
+  if (reason === null && !values.development) await guardFile(deployable, upload, split === null);
   return reason;
 }
 

@@ -17,12 +17,12 @@ export function hiddenOf({ secrets }: Deployable): string[] {
 export async function findAccount(
   deployable: Deployable,
   report: (line: string) => void,
-  siteHost?: string,
+  { siteHost, profile }: { readonly siteHost?: string | undefined; readonly profile?: string | undefined } = {},
 ): Promise<Account | null> {
   const { env } = process;
   const { federation } = deployable;
   const token = env.CLOUDFLARE_API_TOKEN?.trim();
-  const login = token ? { token } : await wranglerLogin(hiddenOf(deployable));
+  const login = token ? { token } : await wranglerLogin(hiddenOf(deployable), profile);
   if (login === null) return null;
   const edited = await readEditedConfig(deployable);
   const own = edited?.federation === federation.name ? sharedSettings({ env: {}, ...edited.edited }) : {};

@@ -71,6 +71,6 @@ async function deployRegion(region: RegionStep, options: DeployOptions): Promise
   await options.awaitHost(new URL(region.url).hostname);
   await awaitRegion(region, wanted, {
     withinMs,
-    progress: (well, hubs) => progress(`${well} of ${hubs} hubs are healthy`),
+    progress: (well, hubs) => progress(`${well} of ${hubs} hubs are ${wanted.least === "up" ? "up" : "healthy"}`),
   });
 }

@@ -1,17 +1,20 @@
 import { mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { lossesOfRewrite } from "./changed-deployment.ts";
 import { deployable } from "./deployable.ts";
 import { wranglerFolder, writeRepositoryFiles } from "./repository-files.ts";
-import { uploadRefusal } from "./upload-check.ts";
+import { guardFile, uploadRefusal } from "./upload-check.ts";
 import { wranglerCall } from "./wrangler-call.ts";
 
 /** Whether the account has the regions' scripts, and the jurisdiction that their edges report. */
 const account = vi.hoisted(() => ({ isDeployed: true, jurisdiction: "" }));
 
-vi.mock("./wrangler.ts", () => ({ secretsThere: async () => (account.isDeployed ? [] : null) }));
+vi.mock("./wrangler.ts", () => ({
+  secretsThere: async () => (account.isDeployed ? [] : null),
+  wranglerLogin: async (_hidden: unknown, profile = "default") => ({ token: profile }),
+}));
 vi.stubGlobal("fetch", async () =>
   Response.json({}, { headers: account.jurisdiction ? { "x-mpreg-jurisdiction": account.jurisdiction } : {} }),
 );
@@ -181,4 +184,26 @@ test.each([
   [["--outfile", "upload.js"], false],
 ])("wrangler deploy %j names an entry: %s", (args, hasOwnEntry) => {
   expect(wranglerCall(["deploy", ...args], {})).toMatchObject({ hasOwnEntry });
+});
+
+test("an upload guards the file with the account of its --profile, and only warns of a file of 0.4.0", async () => {
+  for (const name of ["API_TOKEN", "ACCOUNT_ID"]) vi.stubEnv(`CLOUDFLARE_${name}`, undefined);
+  const accounts = vi.spyOn(globalThis, "fetch").mockImplementation(async (_url, init) => {
+    const id = new Headers(init?.headers).get("authorization")?.replace("Bearer", "account of");
+    return Response.json({ success: true, result: [{ id, name: id }] });
+  });
+  onTestFinished(() => {
+    accounts.mockRestore();
+    vi.unstubAllEnvs();
+  });
+  await writeFile(join(directory, "wrangler.jsonc"), "{}");
+  const folder = wranglerFolder(directory);
+  await writeRepositoryFiles(federation, folder);
+  const call = wranglerCall(["deploy", "--env", "us-east", "--profile", "work"], {});
+  const upload = { call, env: {}, folder, stateDir: directory, warn: vi.fn() };
+  await guardFile(federation, upload, true);
+  expect(upload.warn.mock.calls).toEqual([[expect.stringContaining("mpreg plan --write")]]);
+  expect(await readFile(folder.config, "utf8")).not.toContain("account_id");
+  await guardFile(federation, upload);
+  expect(await readFile(folder.config, "utf8")).toContain('account_id = "account of work"');
 });

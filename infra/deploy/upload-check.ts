@@ -63,19 +63,22 @@ export async function uploadRefusal(deployable: Deployable, upload: Upload): Pro
   return null;
 }
 
-/** Guards the wrangler file before the region exists. wrangler has read the file by now, so the upload is not affected. */
-export async function guardFile(deployable: Deployable, { call, folder, warn }: Upload): Promise<void> {
+/**
+ * Guards the wrangler file before the region exists. wrangler has read the file by now, so the upload is not affected.
+ * A file of 0.4.0 stays as it is, because that version would take the guard for the user's account.
+ */
+export async function guardFile(deployable: Deployable, { call, folder, warn }: Upload, isOld = false): Promise<void> {
   const script = unguardedScript(folder);
   const name = basename(folder.config);
   if (script === undefined || call.isDryRun || basename(call.config ?? name) !== name) return;
+  const risk = `warning: wrangler delete and wrangler secret act on ${script} if they lack --env. To prevent that,`;
+  if (isOld) return warn(`${risk} run npx --no-install mpreg plan --write before the next upload`);
   const text = (await readText(folder.config)).replaceAll("\r\n", "\n");
   // With a flag that selects the account, only wrangler knows which one it is.
   const account =
-    parse(text).account_id ?? (call.hasOwnAccount ? null : await findAccount(deployable, warn).catch(() => null))?.id;
-  if (typeof account !== "string")
-    return warn(
-      `warning: wrangler delete and wrangler secret act on ${script} if they lack --env. To prevent that, add your account_id at the top of ${name}`,
-    );
+    parse(text).account_id ??
+    (call.hasOwnAccount ? null : await findAccount(deployable, warn, call).catch(() => null))?.id;
+  if (typeof account !== "string") return warn(`${risk} add your account_id at the top of ${name}`);
   const [topLevel = ""] = text.split(/^\[/m);
   const rest = topLevel.replace(/^account_id *=.*\n/m, "") + text.slice(topLevel.length);
   await writeWhole(folder.config, withGuard(rest, account));
@@ -124,7 +127,7 @@ async function renamedScript({ secrets }: Deployable, { call, folder }: Upload):
  * that their addresses do not exist. If wrangler cannot find out, a region counts as deployed.
  */
 async function undeployedRegions({ federation, secrets }: Deployable, { call, folder }: Upload): Promise<string[]> {
-  if (call.hasOwnAccount || call.name) return [];
+  if (call.hasOwnAccount || call.profile || call.name) return [];
   const ifMissing = async (id: string): Promise<string[]> =>
     (await secretsThere({ config: call.config ?? folder.config, hidden: secrets }, id)) === null ? [id] : [];
   const [first = "", ...others] = federation.regions.map(({ id }) => id);

@@ -16,7 +16,9 @@ export interface WranglerCall {
   readonly hasOwnEntry: boolean;
   /** True if `--bundle` overrides `no_bundle`. */
   readonly isBundled: boolean;
-  /** True if a flag selects the account, so that a call without that flag may see other scripts. */
+  /** The login that `--profile` names. */
+  readonly profile: string | undefined;
+  /** True if another flag selects the account, so that a call without that flag may see other scripts. */
   readonly hasOwnAccount: boolean;
 }
 
@@ -26,6 +28,7 @@ const FLAGS = {
   env: { type: "string", short: "e" },
   config: { type: "string", short: "c" },
   name: { type: "string" },
+  profile: { type: "string" },
   "secrets-file": { type: "string" },
   remote: { type: "boolean", short: "r" },
   "dry-run": { type: "boolean" },
@@ -71,6 +74,7 @@ export function wranglerCall(args: readonly string[], env: Environment): Wrangle
     // `--var` and `--define` take several pairs such as `NAME:app.js`, and only a drive's colon precedes a slash.
     hasOwnEntry: [values.script, ...positionals].some((arg) => /^[^:]*(:[\\/].*)?\.[cm]?[jt]sx?$/.test(String(arg))),
     isBundled: String(values.bundle) === "true",
-    hasOwnAccount: ["profile", "temporary", "env-file"].some((flag) => flag in values),
+    profile: text(values.profile),
+    hasOwnAccount: ["temporary", "env-file"].some((flag) => flag in values),
   };
 }

@@ -55,11 +55,12 @@ export async function wrangler(
 export type Login = { readonly token: string } | { readonly key: string; readonly email: string };
 
 /** The credentials of `wrangler login`, or of wrangler's other variables. Null if it has none. */
-export async function wranglerLogin(hidden: readonly string[]): Promise<Login | null> {
+export async function wranglerLogin(hidden: readonly string[], profile?: string): Promise<Login | null> {
   try {
     // wrangler would otherwise copy its output into a log file.
     const variables = { WRANGLER_WRITE_LOGS: "false" };
-    return JSON.parse(await run({ hidden }, ["auth", "token", "--json"], "auth token", {}, variables)) as Login;
+    const args = ["auth", "token", "--json", ...(profile ? ["--profile", profile] : [])];
+    return JSON.parse(await run({ hidden }, args, "auth token", {}, variables)) as Login;
   } catch (error) {
     if (error instanceof WranglerFailed && error.message.includes("Not logged in")) return null;
     throw error;

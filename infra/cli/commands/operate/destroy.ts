@@ -80,6 +80,8 @@ async function destroy(topology: string | undefined, { dryRun, yes, stateDir, js
       const error = [`the removal of ${name} is incomplete: ${stays}`, ...remedies].join("\n");
       throw new CommandError(error, EXIT.failed, { ...body, error });
     }
+    if (foreign.length > renamed.length)
+      remedies.push(`If ${name} had another name before, write that name into ${named}, and run this command again.`);
     if (left.length > 0) progress([`warning: ${stays}`, ...remedies].join("\n"));
     print(json, body, () => result);
   };

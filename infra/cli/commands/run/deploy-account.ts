@@ -50,7 +50,7 @@ export function warnOfIgnoredUrl(instead: string, regions: readonly { readonly u
 
 /** The zone of `siteHost` shows which of several accounts is meant. */
 export async function openAccount(deployable: Deployable, siteHost?: string): Promise<Account> {
-  const account = await findAccount(deployable, progress, siteHost);
+  const account = await findAccount(deployable, progress, { siteHost });
   if (account === null)
     throw usageError(
       [

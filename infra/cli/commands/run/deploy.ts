@@ -204,9 +204,16 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   // A host must never be attached before its site exists.
   const declaration = ownSites && (site?.takenOver.length || handedOver) ? await declarationIn(ownSites) : null;
   const edges = declaration || handedOver || options.verify ? await edgesOf(deployable, options) : null;
+  const renewed = options.renewSecrets ? deployable.secrets : [];
   const uploaded = steps.map(({ id }) => id);
   await prepareEdgeCopies(account, workspace.config, uploaded, progress);
-  if (!options.json && all.length > 0) progress(stepTable(all));
+  if (!options.json && all.length > 0)
+    progress(
+      stepTable(
+        all,
+        renewed.filter((name) => process.env[name]),
+      ),
+    );
   if (steps.length > 0) progress(priceLine(federation, sites));
   // The question of `confirmSteps` covers these losses too.
   if (steps.length > 0) await guard(losses, { yes: true });
@@ -228,7 +235,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
         founding,
         awaitHost,
         env: process.env,
-        renewSecrets: options.renewSecrets ? deployable.secrets : [],
+        renewSecrets: renewed,
         uploaded: (region, secrets) => {
           stages.set(region, "uploaded");
           return recordKeys(deployable, region, secrets, stateDir);
@@ -525,14 +532,17 @@ async function refuseLosses(
     progress(`warning: ${UNNOTICED} ${TO_ASK}`);
 }
 
-function stepTable(steps: readonly RegionStep[]): string {
+function stepTable(steps: readonly RegionStep[], renewed: readonly string[]): string {
   const said = { new: "new", update: "update", current: "runs this already" };
   return table(
     [
       { title: "region", value: ({ id }) => id },
       { title: "hubs", value: ({ hubs }) => hubs.length, align: "right" },
       { title: "change", value: ({ change }) => said[change] },
-      { title: "secrets to set", value: ({ missingSecrets }) => missingSecrets.join(", ") || "-" },
+      {
+        title: "secrets to set",
+        value: ({ missingSecrets }) => [...new Set([...missingSecrets, ...renewed])].join(", ") || "-",
+      },
     ],
     steps,
   );
