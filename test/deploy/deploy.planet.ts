@@ -240,6 +240,9 @@ test("a rolling update that cannot roll back names the drained hubs, and the com
   expect([code, (await state()).regions.small?.draining]).toEqual([1, true]);
   expect(told).toMatch(/small runs build \w{12}, still drained: regional-small\n +large runs build old, not drained/);
   expect(told).toContain("mpreg undrain small --url https://mpreg-small.acme.workers.dev");
+  const again = await update({ regions: (await state()).regions }, "--regions", "small");
+  expect([again.code, (await state()).regions.small?.draining]).toEqual([0, false]);
+  expect(again.told).toContain("the update ends the drain of regional-small");
 });
 
 test("an interrupted deployment or rolling update says in which state each region is", async () => {

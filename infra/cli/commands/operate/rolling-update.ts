@@ -70,6 +70,9 @@ async function update(named: string | undefined, typed: RollingUpdateOptions): P
   if (options.dryRun) return plan(regions, installer.build, options);
   const chosen = regions.filter(({ id }) => only?.includes(id) ?? true);
   const ids = chosen.map(({ id }) => id);
+  // This asks nothing, because the drain may be that of an earlier run, which this one continues.
+  const drained = (await Promise.all(chosen.map(stateOf))).flatMap(({ draining }) => draining);
+  if (drained.length > 0) progress(`warning: the update ends the drain of ${drained.join(", ")}`);
   await platformSays(async () => fleet.prepare?.(ids, options));
   const undrain = ({ id, url }: UpdatedRegion): string =>
     mpregLine(`undrain ${quoted(id)}${topology === undefined ? "" : ` --url ${quoted(url)}`}`, options.stateDir);
