@@ -77,13 +77,10 @@ function isAboutToken(error: unknown): boolean {
 }
 
 /** Replaces the advice of a 401, which names a role that suffices for the first call but not for the checks. */
-function askForAdmin(error: unknown, { token }: Target): never {
+function askForAdmin(error: unknown, { token, tokenAdvice }: Target): never {
   const problem = problemIn(error);
   if (problem.status !== 401) throw error;
   const reason = token === null ? "no token was given" : problem.detail;
-  throw new CommandError(
-    `401 ${problem.code}: ${reason}\n  the checks need admin: ${TOKEN_ADVICE}`,
-    EXIT.failed,
-    problem,
-  );
+  const advice = tokenAdvice?.("admin").join("\n  ") ?? TOKEN_ADVICE;
+  throw new CommandError(`401 ${problem.code}: ${reason}\n  the checks need admin: ${advice}`, EXIT.failed, problem);
 }
