@@ -113,8 +113,8 @@ test("the search enters neither the home folder nor a folder that everyone may w
 });
 
 test("a running planet is found without a federation file, but start does not join it", async () => {
-  write({ "clone/.mpreg/federation.json": "{}", "clone/docs/a.md": "" });
-  process.chdir(join(top, "clone/docs"));
+  write({ "clone/.mpreg/federation.json": "{}", "clone/src/a.ts": "" });
+  process.chdir(join(top, "clone/src"));
   await openProject(["start"]);
   expect(inProject()).toBe(".");
   await openProject(["status"]);

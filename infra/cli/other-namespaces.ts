@@ -15,6 +15,8 @@ export async function explainMiss(error: unknown, command: Command): Promise<voi
   const { status, code } = problemIn(error);
   const target = lastTarget();
   if (!target || (status !== 404 && code !== "no_eligible_cluster")) return;
+  // The command has already given this advice.
+  if (messageOf(error).includes("--namespace ")) return;
   const options = command.opts<{ readonly namespace?: string; readonly service?: unknown }>();
   const service = command.registeredArguments[0]?.name() === "service" ? command.args[0] : options.service;
   // Without a name, the edge may have taken the namespace from the token.

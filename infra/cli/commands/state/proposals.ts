@@ -3,7 +3,6 @@ import { type Command, Option } from "commander";
 import type { Proposal } from "../../../../client/answers.ts";
 import { scopeOf } from "../../../../client/state.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
-import { MAX_PROPOSAL_MS } from "../../../../hub-core/protocols/consensus/limits.ts";
 import { callOk, type InputOf, segment } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
@@ -13,7 +12,7 @@ import { hubAt } from "../../hubs-named.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../../key-value.ts";
 import { print } from "../../output.ts";
 import { share, wholeNumber } from "../../parse-number.ts";
-import { durationMs } from "../../parse-time.ts";
+import { DAY_MS, durationMs } from "../../parse-time.ts";
 import { CONFIG_KEY, lostSettings } from "../../settings.ts";
 import { mpregLine } from "../../shell.ts";
 import { table, wrapped } from "../../table.ts";
@@ -172,7 +171,7 @@ export function proposalBody(
     ...(threshold === undefined ? {} : { threshold: share(threshold, "--threshold") }),
     ...(timeout === undefined
       ? {}
-      : { timeout_ms: durationMs(timeout, "--timeout", { unit: "ms", leastMs: 100, mostMs: MAX_PROPOSAL_MS }) }),
+      : { timeout_ms: durationMs(timeout, "--timeout", { unit: "ms", leastMs: 100, mostMs: 30 * DAY_MS }) }),
     ...(version === undefined ? {} : { expect: { version } }),
     ...(ifAbsent ? { expect: { version: 0 } } : {}),
   };
