@@ -9,7 +9,7 @@ import { formatError } from "../../../../hub-core/base/config/index.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import type { Coordinates } from "../../../../hub-core/base/types.ts";
 import { type ClusterFile, parseClusterFile } from "../../../../hub-core/services/files/cluster-file.ts";
-import { abandonedServices } from "../../../../lib/losses.ts";
+import { abandonedServices, isInUse } from "../../../../lib/losses.ts";
 import { Agent } from "../../../agent/agent.ts";
 import { serveHealth } from "../../../agent/health-port.ts";
 import { type AgentContext, type AgentPart, runParts } from "../../../agent/part.ts";
@@ -29,7 +29,7 @@ import { placeFlag, placeNote } from "../../parse-place.ts";
 import { claimDaemonSignals, onStopSignal } from "../../stop-signals.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { edgeUrl } from "../../web-address.ts";
-import { isInUse, lastCopyLosses } from "./last-copy.ts";
+import { lastCopyLosses } from "./last-copy.ts";
 import { registeredAs } from "./register-guard.ts";
 
 interface AgentCommandOptions extends TargetOptions, ConsulOptions, Consent {
