@@ -94,7 +94,7 @@ export class LockError extends Error {
 }
 
 /** Undefined if an edge refuses the call with this code. */
-export function undefinedOn<T>(code: ErrorCode, answer: Promise<T>): Promise<T | undefined> {
+export function undefinedOn<T>(code: string, answer: Promise<T>): Promise<T | undefined> {
   return answer.catch((error: unknown) => {
     if (error instanceof ProblemError && error.code === code) return undefined;
     throw error;
