@@ -207,7 +207,7 @@ test.each(["agent --config cluster.yaml", "expose 3000 --service web --id a --pl
     const before = { cluster_id: "a", namespace: "shop", state: "passing", services: [{ name: "checkout" }] };
     edge.says = ({ url }) => [200, url === "/api/clusters/a" ? before : { clusters: [before], next_cursor: null }];
     expect((await edge.run(...line.split(" "))).error?.message).toContain("nothing was changed");
-    expect(errors).toMatch(/a would be replaced, so .*shop\/checkout/);
+    expect(errors).toMatch(/this agent would replace it\nwarning: shop\/checkout/);
     expect(errors).toContain("the place was read as Portland, OR, US. If you mean another, write 'Portland, ME, US'");
     expect(edge.asked.filter(({ method }) => method !== "GET")).toEqual([]);
   },

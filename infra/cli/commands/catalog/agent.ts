@@ -186,12 +186,9 @@ async function guardTakeover(
   if (!before || before.declared || !isInUse(before)) return;
   const services = abandonedServices(before, registration);
   const losses = await lastCopyLosses(target, { ...before, services });
-  const advice = `${clusterId} exists in the namespace ${before.namespace}, with the service ${services[0]?.name}. Keep both, or choose another id`;
-  await guard(
-    losses.map((loss) => `${clusterId} would be replaced, so ${loss}`),
-    consent,
-    advice,
-  );
+  if (losses.length === 0) return;
+  const cause = `${clusterId} exists in the namespace ${before.namespace}, and this agent would replace it`;
+  await guard([cause, ...losses], consent, "Keep that cluster's namespace and services, or choose another id");
 }
 
 async function readClusterFile(
