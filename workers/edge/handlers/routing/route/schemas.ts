@@ -94,7 +94,7 @@ const selectionSchema = z
 /** A registration needs an endpoint. Only the hypothetical clusters of a simulation have no URL. */
 type Reachable = RouteTarget & { readonly url: string };
 
-export interface Decision extends AnswerTo<"route"> {
+export interface Decision extends Omit<AnswerTo<"route">, "refusal"> {
   readonly chosen: Reachable;
   readonly alternatives: readonly Reachable[];
   readonly position: AnswerTo<"route">["position"] & Partial<PlaceTaken>;
