@@ -287,7 +287,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
   "Run hubs on your own servers": {
     servers: {
       description: "List, add, replace and remove your servers.",
-      changes: ["add", "replace", "remove", "ports", "authority"],
+      changes: ["add", "replace", "remove", "ports"],
       load: async () => (await import("../../addons/servers/commands/servers.ts")).serversCommand,
     },
     join: {

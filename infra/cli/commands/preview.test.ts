@@ -1,4 +1,4 @@
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { testEdge } from "./edge.test-helper.ts";
 
 const edge = testEdge();
@@ -34,6 +34,19 @@ test("a promotion of a mistyped cluster prints only the refusal", async () => {
     url === "/api/simulate" ? [422, { code: "id_unknown" }] : [404, { code: "cluster_unknown", detail: "No web-3." }];
   const { error } = await edge.run("services", "promote", "web", "web-3");
   expect([String(error), written.mock.calls]).toEqual([expect.stringContaining("No web-3."), []]);
+});
+
+test("a promotion that loses a service is refused under MPREG_CONFIRM=1, but an overload is only reported", async () => {
+  vi.stubEnv("MPREG_CONFIRM", "1");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  for (const code of ["still_active", "overloaded"]) {
+    const active = { service: "web", cluster_id: "web-2", change: null };
+    edge.says = ({ url }) => [200, url === "/api/simulate" ? { warnings: [{ code, message: code }] } : active];
+    const { error } = await edge.run("services", "promote", "web", "web-2");
+    expect(error?.body).toEqual(code === "overloaded" ? undefined : expect.objectContaining({ losses: [code] }));
+  }
+  expect(edge.asked.filter(({ url }) => url.endsWith("/promote"))).toHaveLength(1);
 });
 
 test("a dry run only simulates", async () => {
