@@ -22,7 +22,7 @@ export const VIEWS: readonly MenuView[] = [
     path: "services",
     title: "Services",
     about: "The services and clusters that are running",
-    key: "l",
+    key: "a",
     load: () => import("./views/services/index.tsx"),
   },
   {

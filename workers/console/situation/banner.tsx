@@ -11,7 +11,7 @@ import type { Tone } from "../parts/badge.tsx";
 import { Facts } from "../parts/facts.tsx";
 import { regionLinksOf } from "../parts/planet/region-link.ts";
 import { WorstWeakSpot } from "../parts/weak-spots.tsx";
-import { clockTime, counted } from "../parts/wording.ts";
+import { clockTime, counted, withClockTimes } from "../parts/wording.ts";
 import { usePlanet } from "../planet.ts";
 import { useDeclared, useSickClusters } from "../services.ts";
 import { useIncidents, useRecentTraffic } from "../traffic.ts";
@@ -92,13 +92,18 @@ export function Banner(): VNode {
 
 /** An incident can outlast its signs, for example until a service has answered without errors for a while. */
 function incidentFault({ id, summary, impact, visitors_affected }: IncidentAnswer): Fault {
-  return { tone: visitors_affected ? "bad" : "doubtful", title: summary, advice: impact, link: ["incidents", { id }] };
+  return {
+    tone: visitors_affected ? "bad" : "doubtful",
+    title: withClockTimes(summary),
+    advice: impact,
+    link: ["incidents", { id }],
+  };
 }
 
 function OpenIncidents({ open: [newest, ...older] }: { open: readonly IncidentAnswer[] }): VNode {
   return (
     <>
-      {newest && <a href={linkTo("incidents", { id: newest.id })}>{newest.summary}</a>}{" "}
+      {newest && <a href={linkTo("incidents", { id: newest.id })}>{withClockTimes(newest.summary)}</a>}{" "}
       {older.length > 0 && <a href={linkTo("incidents")}>{older.length} more</a>}
     </>
   );

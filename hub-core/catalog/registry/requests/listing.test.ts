@@ -69,6 +69,7 @@ test.each([
   const { clusters, totals } = catalogOf(SHOP)({ search, totals: "services" });
   expect(clusters.map(({ cluster_id }) => cluster_id).join(" ")).toBe(expected);
   expect(totals?.found).toBe(clusters.length);
+  expect(catalogOf(SHOP)({ search }).clusters).toEqual(clusters);
 });
 
 test("REG-172 totals count a service in each namespace, with all its clusters, and only what the caller may see", () => {

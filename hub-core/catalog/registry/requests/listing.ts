@@ -32,12 +32,14 @@ export function listClusters(
   const search = searchOf(filter);
   const found: Search = (view) =>
     matches(view.record, filter) ? search(view).filter(({ name }) => name === (filter.service ?? name)) : [];
+  const counted = filter.totals && totalsOf(catalog.clusters(), found, filter.within ?? null);
   const { ids, next } = page(
     filter.service === undefined
       ? catalog.sortedClusterIds()
       : [...catalog.clustersOffering(filter.service)].map(({ record }) => record.clusterId).sort(),
     filter,
     (id) => {
+      if (counted) return counted.ids.has(id);
       const view = catalog.cluster(id);
       return view !== undefined && (filter.search ? found(view).length > 0 : matches(view.record, filter));
     },
@@ -49,8 +51,12 @@ export function listClusters(
     const answer = clusterAnswer(view, now, formAt(self, catalog.hub(view.owner)));
     return [filter.withSecrets ? withSecrets(answer, view.record) : answer];
   });
-  const totals = filter.totals && { totals: totalsOf(catalog.clusters(), found, filter.within ?? null) };
-  return answered({ clusters, next_cursor: next, ...totals, catalog_version: catalog.version });
+  return answered({
+    clusters,
+    next_cursor: next,
+    ...(counted && { totals: counted.totals }),
+    catalog_version: catalog.version,
+  });
 }
 
 export function listServices(

@@ -1,7 +1,7 @@
 /** Searches the clusters for words, and counts them by service, so that a caller needs no copy of the catalog (REG-172). */
 import type { ClusterView } from "../../../base/machine/catalog-view.ts";
 import { covers, type Namespaces } from "../../../base/namespaces.ts";
-import { DEFAULT_NAMESPACE } from "../../../base/types.ts";
+import { type ClusterId, DEFAULT_NAMESPACE } from "../../../base/types.ts";
 import type { OfferedService } from "../../../base/wire/catalog.ts";
 import { isServing } from "../owned/summary.ts";
 import type { ClusterTotals } from "./answers.ts";
@@ -37,17 +37,24 @@ function isState(word: string, states: string): boolean {
 
 type Count = { -readonly [Field in keyof ClusterTotals["services"][number]]: ClusterTotals["services"][number][Field] };
 
+interface Counted {
+  /** The clusters found, so that a page needs no second search. */
+  readonly ids: ReadonlySet<ClusterId>;
+  readonly totals: ClusterTotals;
+}
+
 /** A service is listed if `found` has it for any cluster. Its figures count all its clusters, so they show its health. */
-export function totalsOf(all: Iterable<ClusterView>, found: Search, within: Namespaces): ClusterTotals {
-  const totals = { clusters: 0, unhealthy: 0, found: 0, has_namespaces: false };
+export function totalsOf(all: Iterable<ClusterView>, found: Search, within: Namespaces): Counted {
+  const totals = { clusters: 0, unhealthy: 0, has_namespaces: false };
   const counts = new Map<string, Count>();
+  const ids = new Set<ClusterId>();
   const listed = new Set<Count>();
   for (const cluster of all) {
-    const { namespace, services } = cluster.record;
+    const { clusterId, namespace, services } = cluster.record;
     if (!covers(within, namespace)) continue;
     const matching = found(cluster);
     totals.clusters += 1;
-    if (matching.length > 0) totals.found += 1;
+    if (matching.length > 0) ids.add(clusterId);
     if (!services.every((service) => isServing(cluster, service))) totals.unhealthy += 1;
     totals.has_namespaces ||= namespace !== DEFAULT_NAMESPACE;
     for (const service of services) {
@@ -59,7 +66,8 @@ export function totalsOf(all: Iterable<ClusterView>, found: Search, within: Name
       if (matching.includes(service)) listed.add(count);
     }
   }
-  return { ...totals, found_services: listed.size, services: [...listed].sort(worstFirst).slice(0, MOST_SERVICES) };
+  const services = [...listed].sort(worstFirst).slice(0, MOST_SERVICES);
+  return { ids, totals: { ...totals, found: ids.size, found_services: listed.size, services } };
 }
 
 function worstFirst(a: Count, b: Count): number {

@@ -1,7 +1,7 @@
 /** The dialog that registers a cluster, and then shows the result of its first check. */
 import { useSignal } from "@preact/signals";
 import type { VNode } from "preact";
-import { useId } from "preact/hooks";
+import { useEffect, useId, useRef } from "preact/hooks";
 import type { ClusterTotals } from "../../../../hub-core/catalog/registry/requests/answers.ts";
 import { answer, api } from "../../api.ts";
 import { useAttempt } from "../../parts/attempt.ts";
@@ -35,6 +35,11 @@ export function AddCluster({ service, namespace, known, onClose }: AddClusterPro
   const guard = useGuard(losses.value);
   const { attempt, isBusy, problem } = useAttempt();
   const hintId = useId();
+  const buttons = useRef<HTMLDivElement>(null);
+  // On a phone, a refusal or a loss would appear below the visible part of the dialog.
+  useEffect(() => {
+    if (problem.value || losses.value.length > 0) buttons.current?.scrollIntoView({ block: "nearest" });
+  }, [problem.value, losses.value]);
   const usual = usualNamespace(typed.value.service ?? "", known);
   const fields: Fields = { id: "", service: "", namespace: usual, place: "", endpoint: "", check: "", ...typed.value };
   const add = async (): Promise<void> => {
@@ -60,7 +65,7 @@ export function AddCluster({ service, namespace, known, onClose }: AddClusterPro
     );
   return (
     <Dialog title="Add a cluster" onClose={onClose} onSubmit={() => void attempt(add)}>
-      <fieldset class="fields" disabled={isBusy.value}>
+      <div class="fields">
         {Object.entries(FIELDS).map(([name, { label, hint, isRequired }]) => (
           <div key={name}>
             <label>
@@ -68,6 +73,7 @@ export function AddCluster({ service, namespace, known, onClose }: AddClusterPro
               <input
                 value={fields[name as keyof Fields]}
                 required={isRequired}
+                readOnly={isBusy.value}
                 aria-describedby={hintId + name}
                 autocomplete="off"
                 autocapitalize="off"
@@ -83,10 +89,10 @@ export function AddCluster({ service, namespace, known, onClose }: AddClusterPro
             </p>
           </div>
         ))}
-      </fieldset>
+      </div>
       <Notice problem={problem.value} />
       {guard.question}
-      <div class="row">
+      <div class="row" ref={buttons}>
         <CloseDialog>Cancel</CloseDialog>
         <button type="submit" class={guard.look} disabled={isBusy.value || guard.isBlocking}>
           {losses.value.length > 0 ? "Replace" : "Add"}

@@ -34,14 +34,14 @@ export default function ServicesView(): VNode {
   return (
     <>
       <div class="row">
-        <label class="grows">
+        <label class="search">
           <span class="unseen">Search</span>
           <input
             ref={input}
             type="search"
             value={search}
             maxLength={200}
-            placeholder="Search by id, service, namespace, region, address or state"
+            placeholder="Search id, service, region, address or state"
             autocomplete="off"
             autocapitalize="off"
             spellcheck={false}

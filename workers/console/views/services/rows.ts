@@ -50,7 +50,7 @@ export function serviceRows(sources: ServiceSources, filter: ServiceFilter): Sta
 function withoutClusters({ declared, incidents }: ServiceSources): StatusRow[] {
   const vanished = incidents
     .flatMap(({ faults }) => faults.filter(({ has_vanished, ended_at }) => has_vanished && ended_at === null))
-    .map(({ namespace, name }) => rowOf({ namespace: namespace ?? "", name }, "vanished", "none, but it had visitors"));
+    .map(({ namespace, name }) => rowOf({ namespace: namespace ?? "", name }, "vanished", "none left"));
   const empty = declared
     .filter(({ clusters, cluster_count = clusters.length }) => cluster_count === 0)
     .map((one) => rowOf(one, "down", "none"));
