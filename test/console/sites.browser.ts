@@ -184,7 +184,10 @@ test("replacing, draining or removing the last healthy cluster needs a second st
   await visitor.findsItGood();
   await act("Undrain", "pay-1");
   await rowOf("Services", "pay shop").getByText("up", { exact: true }).waitFor();
+  // The guard also holds while no hub can simulate.
+  await page.route("**/api/simulate", (route) => route.abort());
   await act("Remove", "pay-1", "no healthy cluster would be left");
+  await page.unroute("**/api/simulate");
   await rowOf("Clusters", "pay-1").waitFor({ state: "detached" });
 });
 

@@ -3,8 +3,9 @@ import { useSignal } from "@preact/signals";
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import type { Consequences } from "../../../hub-core/services/what-if/index.ts";
-import { isLoss, suppositionOfLoss } from "../../../lib/losses.ts";
-import { answer, api, type Cluster } from "../api.ts";
+import { suppositionOfLoss } from "../../../lib/losses.ts";
+import { answer, api, type Cluster, troubleOf } from "../api.ts";
+import { lossesWithout } from "../cluster-losses.ts";
 import { useLive } from "../live.ts";
 import { mayWrite } from "../session.ts";
 import { useAttempt } from "./attempt.ts";
@@ -80,20 +81,21 @@ interface ConfirmationProps {
 export function Confirmation({ kind, cluster, onClose }: ConfirmationProps): VNode {
   // A key of its own, so that the dialog never shows the preview of an earlier one.
   const key = useRef(`preview ${performance.now()}`).current;
-  const preview = useLive(key, () => simulate(kind, cluster));
-  const guard = useGuard(preview.data?.warnings.filter(isLoss).map(({ message }) => message) ?? []);
+  const preview = useLive(key, () => previewOf(kind, cluster)).data;
+  const guard = useGuard(preview?.losses ?? []);
   const { attempt, isBusy, problem } = useAttempt();
   const submit = (given: FormData, close: () => void): void =>
     void attempt(async () => {
       await perform(kind, cluster, Number(given.get("minutes")));
       close();
     });
-  const isReady = (preview.data ?? preview.problem) !== null && !guard.isBlocking;
+  const isReady = preview !== null && !guard.isBlocking;
   return (
     <Dialog title={`${kind}: ${cluster.cluster_id}`} onClose={onClose} onSubmit={submit}>
       <p>{EFFECTS[kind]}</p>
-      {preview.data ? <Moves of={preview.data} /> : !preview.problem && <Waiting />}
-      {!preview.data && preview.problem && <p class="failing">There is no preview: {preview.problem.detail}</p>}
+      {!preview && <Waiting />}
+      {preview?.consequences && <Moves of={preview.consequences} losses={preview.losses} />}
+      {preview?.failure && <p class="failing">There is no preview: {preview.failure}</p>}
       {guard.question}
       <Notice problem={problem.value} />
       <div class="row">
@@ -118,9 +120,29 @@ export function Confirmation({ kind, cluster, onClose }: ConfirmationProps): VNo
   );
 }
 
+interface Preview {
+  readonly losses: readonly string[];
+  readonly consequences?: Consequences;
+  /** Why there are no `consequences`. */
+  readonly failure?: string;
+}
+
+const returns = (kind: ClusterAction): boolean => kind === "Undrain" || kind === "End maintenance";
+
+async function previewOf(kind: ClusterAction, cluster: Cluster): Promise<Preview> {
+  const simulated = simulate(kind, cluster);
+  const [losses, result] = await Promise.all([
+    returns(kind) ? [] : lossesWithout(cluster, simulated),
+    simulated.then(
+      (consequences) => ({ consequences }),
+      (error) => ({ failure: troubleOf(error).detail }),
+    ),
+  ]);
+  return { losses, ...result };
+}
+
 function simulate(kind: ClusterAction, cluster: Cluster): Promise<Consequences> {
-  if (kind !== "Undrain" && kind !== "End maintenance")
-    return answer(api.simulate.$post({ json: suppositionOfLoss(cluster) }));
+  if (!returns(kind)) return answer(api.simulate.$post({ json: suppositionOfLoss(cluster) }));
   const { cluster_id, draining, state } = cluster;
   const services = cluster.services.map(({ name }) => name);
   // A cluster that is both drained and in maintenance returns only when both have ended.
@@ -149,11 +171,11 @@ async function perform(kind: ClusterAction, cluster: Cluster, minutes: number): 
   }
 }
 
-function Moves({ of: { moves, warnings } }: { of: Consequences }) {
+function Moves({ of: { moves, warnings }, losses }: { of: Consequences; losses: readonly string[] }) {
   if (moves.length === 0 && warnings.length === 0) return <p class="dim">No clients would move.</p>;
   return (
     <>
-      <Warnings of={warnings.filter((warning) => !isLoss(warning))} />
+      <Warnings of={warnings.filter(({ message }) => !losses.includes(message))} />
       <Table
         caption="Clients that would move"
         most={8}

@@ -1,4 +1,4 @@
-/** The question before a change that loses something. `lib/losses.ts` decides what is lost, as it does for the commands. */
+/** The question before a change that loses something. The rules of the commands decide what is lost. */
 import { useSignal } from "@preact/signals";
 import type { VNode } from "preact";
 

@@ -111,7 +111,7 @@ function Place({ of: { region, coordinates } }: { of: Cluster }): VNode {
   return (
     <>
       {region}{" "}
-      <small>
+      <small class="position">
         {Math.abs(latitude).toFixed(1)}° {latitude < 0 ? "S" : "N"}, {Math.abs(longitude).toFixed(1)}°{" "}
         {longitude < 0 ? "W" : "E"}
       </small>

@@ -1,9 +1,10 @@
 /** Turns the form for a new cluster into a registration, and finds what that would lose. */
 
-import { abandonedServices, isLoss, replacementLosses, suppositionOfLoss } from "../../../../lib/losses.ts";
+import { abandonedServices, replacementLosses } from "../../../../lib/losses.ts";
 import { offeredService, SERVICE_FORM } from "../../../../lib/parse-service.ts";
 import { withScheme } from "../../../../lib/with-scheme.ts";
-import { answer, api, type Cluster, Refused, refusedInput, troubleOf } from "../../api.ts";
+import { answer, api, type Cluster, Refused, refusedInput } from "../../api.ts";
+import { lossesWithout } from "../../cluster-losses.ts";
 import { parsePlace } from "../../parts/place.ts";
 import { listed } from "../../parts/wording.ts";
 
@@ -48,16 +49,6 @@ export async function lossesOf(before: Cluster, after: Registration): Promise<st
   return [
     `The cluster ${before.cluster_id} at ${addresses} would be replaced. To keep it, choose another id`,
     ...replacementLosses(before, { ...after, health_check: after.check }),
-    ...(await servicesLost({ ...before, services: abandonedServices(before, after) })),
+    ...(await lossesWithout({ ...before, services: abandonedServices(before, after) })),
   ];
-}
-
-async function servicesLost(leaving: Parameters<typeof suppositionOfLoss>[0]): Promise<string[]> {
-  if (leaving.services.length === 0) return [];
-  try {
-    const { warnings } = await answer(api.simulate.$post({ json: suppositionOfLoss(leaving) }));
-    return warnings.filter(isLoss).map(({ message }) => message);
-  } catch (error) {
-    return [`The effect on its services could not be predicted: ${troubleOf(error).detail}`];
-  }
 }
