@@ -65,14 +65,14 @@ test.each([
   ["dr", ""],
   [".*", ""],
   [" ", "A-Dublin b c d"],
-])("REG-172 the search %j finds %j", (search, expected) => {
+])("REG-172: the search %j finds %j", (search, expected) => {
   const { clusters, totals } = catalogOf(SHOP)({ search, totals: "services" });
   expect(clusters.map(({ cluster_id }) => cluster_id).join(" ")).toBe(expected);
   expect(totals?.found).toBe(clusters.length);
   expect(catalogOf(SHOP)({ search }).clusters).toEqual(clusters);
 });
 
-test("REG-172 totals count a service in each namespace, with all its clusters, and only what the caller may see", () => {
+test("REG-172: totals count a service in each namespace, with all its clusters, and only what the caller may see", () => {
   const list = catalogOf(SHOP);
   const inMail = { namespace: "mail", name: "search", clusters: 1, healthy: 0 };
   const inDefault = { namespace: "default", name: "search", clusters: 2, healthy: 1 };
@@ -89,7 +89,7 @@ test("REG-172 totals count a service in each namespace, with all its clusters, a
   expect(list({}).totals).toBeUndefined();
 });
 
-test("REG-172 a page with totals stays small with 20,000 clusters and services, and begins with the one that is down", () => {
+test("REG-172: a page with totals stays small with 20,000 clusters and services, and begins with the one that is down", () => {
   const list = catalogOf(
     Array.from({ length: 20_000 }, (_, i) => ({
       clusterId: `c${i}`,
