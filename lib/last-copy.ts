@@ -1,7 +1,7 @@
 /** Finds services without a healthy cluster. It reads only a few records, so it also works in a large catalog. */
 import { type NamedService, noClusterText } from "../hub-core/base/service-name.ts";
 
-interface Offering {
+export interface Offering {
   readonly cluster_id: string;
   readonly namespace: string;
   readonly services: readonly { readonly name: string }[];
@@ -39,7 +39,12 @@ export function withOpenServices<Cluster extends Offering>(cluster: Cluster, sit
   return { ...cluster, services: cluster.services.filter((service) => !isClosed(service)) };
 }
 
-async function withoutHealthy(read: ReadPage, all: readonly NamedService[], except?: string): Promise<NamedService[]> {
+/** The services that have no healthy cluster, apart from the one named `except`. */
+export async function withoutHealthy(
+  read: ReadPage,
+  all: readonly NamedService[],
+  except?: string,
+): Promise<NamedService[]> {
   const found = all.map(async (name) => {
     const counts = (cluster: Listed): boolean => cluster.cluster_id !== except && isHealthyFor(cluster, name.service);
     for (const state of ["passing", "warning"] as const) {
