@@ -29,6 +29,7 @@ test("remove waits for the ballot and prints how to undo it", async () => {
   expect(edge.asked.find(({ method }) => method === "POST")?.body).toEqual({
     group: "global",
     kind: "ballot",
+    timeout_ms: 10_000,
     key: "mpreg/regions/east",
     value: { state: "removed", force: true },
   });

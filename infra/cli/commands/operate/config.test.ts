@@ -74,3 +74,43 @@ test.each([
   inForce({}, "file");
   expect(await runGuarded(edge, "config", "set", name, value)).toMatchObject({ hasWritten: true, messages });
 });
+
+function federationOf(group: object): void {
+  inForce({}, "file");
+  const { says } = edge;
+  const hubs = [{ hub_id: "h", region: "r", tier: "regional", state: "alive", clusters: 7, capacity: 100 }];
+  const global = { voters: ["a", "b", "c", "d", "e"], required_votes: 3, survives: { may_lose: 2 }, ...group };
+  edge.says = (asked, response) =>
+    asked.url.includes("status") ? [200, { hubs, consensus: { global } }] : says(asked, response);
+}
+
+test.each([
+  ["consensus.proposal_timeout", "100ms", {}, "longer than 0.1s would fail"],
+  ["consensus.proposal_timeout", "1s", {}, ""],
+  ["consensus.threshold", "1", {}, "global would need 5 of its 5 voters, so one failed hub"],
+  ["consensus.threshold", "0.8", {}, ""],
+  ["consensus.threshold", "0.8", { survives: { may_lose: 0 } }, "need 4 of its 5 voters, of which only 3 are alive"],
+  ["consensus.threshold", "1", { voters: ["a"], required_votes: 1, survives: { may_lose: 0 } }, ""],
+  ["limits.max_clusters", "7", {}, "no room for another cluster: h with 7"],
+  ["limits.max_clusters", "8", {}, ""],
+])("config set is guarded if a value stops writes or registrations: %s %s %j", async (name, value, group, loss) => {
+  federationOf(group);
+  const run = await runGuarded(edge, "config", "set", name, value);
+  expect(run).toMatchObject({ hasWritten: loss === "", messages: loss && expect.stringContaining(loss) });
+});
+
+test("a proposal timeout that fails every read and write can still be unset", async () => {
+  let agreed: unknown = { consensus: { proposal_timeout: 0.1 } };
+  const keys: unknown[] = [];
+  edge.says = ({ url, body, headers }) => {
+    if (url.includes("linearizable")) return [503, { status: 503, code: "no_quorum" }];
+    if (url !== "/api/consensus/proposals") return [200, { value: agreed, version: 1, agreed }];
+    if (keys.push(headers["idempotency-key"]) === 1) return [504, { status: 504, code: "outcome_unknown" }];
+    agreed = (body as { value: unknown }).value;
+    return [200, { proposal_id: "p", state: "committed" }];
+  };
+  expect((await runGuarded(edge, "config", "unset", "consensus.proposal_timeout")).messages).toBe("");
+  expect([agreed, keys]).toEqual([{}, [expect.any(String), keys[0]]]);
+  // A stale read cannot show that nothing needs to change.
+  expect((await runGuarded(edge, "config", "unset", "consensus.proposal_timeout")).messages).toContain("no_quorum");
+});

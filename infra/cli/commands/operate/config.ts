@@ -3,11 +3,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import type { Supposition } from "../../../../client/what-if.ts";
-import { callOk, nullOn, problemIn, type Target } from "../../../base/api.ts";
+import { callOk, isTransient, nullOn, problemIn, type Target } from "../../../base/api.ts";
 import { CommandError, usageError } from "../../../base/errors.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { passBallot } from "../../ballot.ts";
 import { nameOf } from "../../catalog.ts";
+import { guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
 import { suggestion } from "../../parse-name.ts";
 import {
@@ -29,6 +30,7 @@ import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { lookUp } from "../look-up.ts";
 import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { shortValue } from "../values.ts";
+import { PROPOSAL_TIMEOUT, settingLosses } from "./setting-losses.ts";
 
 interface Agreed {
   readonly value: Sections;
@@ -99,6 +101,8 @@ async function change(typed: string, text: string | undefined, options: PreviewO
     }
     await guardChange(target, supposed, options, losses);
   }
+  if (typeof value === "number")
+    await guard(await settingLosses(target, name, value), { yes: options.yes || options.dryRun });
   if (options.dryRun) return printDryRun(target, { services: [] }, options);
   const agreed = await agree(target, name, value, options.stateDir).catch((error: unknown) => {
     throw name === SPLITS ? withoutQuorum(error) : error;
@@ -170,7 +174,12 @@ function withoutQuorum(error: unknown): unknown {
  * overwriting another operator's change.
  */
 async function agree(target: Target, name: string, value: unknown, stateDir: string): Promise<Sections> {
-  let before = await readAgreed(target);
+  // A timeout that is too short also fails the read that precedes its correction. The ballot checks the version.
+  let before = await readAgreed(target).catch(async (error: unknown) => {
+    const stale = name === PROPOSAL_TIMEOUT && isTransient(error) && (await readAgreed(target, "stale"));
+    if (!stale || isDeepStrictEqual(withSetting(stale.value, name, value), stale.value)) throw error;
+    return stale;
+  });
   for (let attempt = 1; ; attempt++) {
     const { version } = before;
     const wanted = withSetting(before.value, name, value);
@@ -186,8 +195,8 @@ async function agree(target: Target, name: string, value: unknown, stateDir: str
   }
 }
 
-async function readAgreed(target: Target): Promise<Agreed> {
-  const input = { param: { key: CONFIG_KEY }, query: { consistency: "linearizable" } } as const;
+async function readAgreed(target: Target, consistency: "linearizable" | "stale" = "linearizable"): Promise<Agreed> {
+  const input = { param: { key: CONFIG_KEY }, query: { consistency } };
   const found = await nullOn(
     "key_unknown",
     callOk(target, ({ api }) => api.state[":key{[^]+}"].$get(input)),
