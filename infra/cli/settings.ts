@@ -104,12 +104,10 @@ export function lostEntries(before: unknown, after: unknown): [name: string, val
   return Object.entries(entriesOf(before)).filter(([name]) => !Object.hasOwn(entriesOf(after), name));
 }
 
-/** The names of the settings, and of their entries, that a new value of `CONFIG_KEY` lacks. */
-export function lostSettings(before: unknown, after: unknown, path = ""): string[] {
+/** The paths of the fields, at any depth, that a new value lacks. */
+export function lostFields(before: unknown, after: unknown, path = ""): string[] {
   return Object.entries(entriesOf(before)).flatMap(([name, value]) =>
-    Object.hasOwn(entriesOf(after), name)
-      ? lostSettings(value, entriesOf(after)[name], `${path}${name}.`)
-      : path + name,
+    Object.hasOwn(entriesOf(after), name) ? lostFields(value, entriesOf(after)[name], `${path}${name}.`) : path + name,
   );
 }
 

@@ -20,11 +20,12 @@ test.each<[object, string[], string]>([
   [{ value: "2.10" }, ["2.11"], "To store a text, add --as-text"],
   [{ value: 2.5 }, ["2.50"], "To store a number, add --as-json"],
   [{ value: { a: 1 } }, ["[1]", "--if-version", "3"], "k holds an object, and would hold a list"],
+  [{ value: { a: 1, b: { c: 1, d: 1 } } }, ['{"b":{"c":2}}'], "k would lose a, b.d, because a write replaces"],
   [LOCK, ["2"], "k belongs to the lease L1, and would never expire"],
   [LOCK, ["2", "--lease", "L2", "--fence", "other@3"], "would move to another lease"],
   [REGISTER, ["5", ...EVENTUAL], "k holds a boolean, and would hold a number"],
   [{ ...REGISTER, type: "mv" }, ['{"type":"mv","op":"set","value":5}', ...EVENTUAL], "would hold a number"],
-])("state put is guarded if it changes a key's type or lease: %j, %j", async (present, args, loss) => {
+])("state put is guarded if it changes a key's type or lease, or drops fields: %j, %j", async (present, args, loss) => {
   holds(present);
   const refused = await runGuarded(edge, "state", "put", "k", ...args);
   expect(refused).toMatchObject({ hasWritten: false, messages: expect.stringContaining(loss) });
@@ -36,6 +37,8 @@ test.each<[object, string[]]>([
   [{ value: "on" }, ["Off"]],
   [{ value: "1" }, ["2", "--as-text"]],
   [{ value: null }, ["text"]],
+  [{ value: { a: 1, list: [1, 2] } }, ['{"a":2,"b":2,"list":[]}']],
+  [{ value: { a: 1 } }, ['{"b":2}', "--if-version", "3"]],
   [{ value: 1 }, ["12345678901234567890"]],
   [{ value: 1 }, ["2", "--lease", "L1"]],
   [LOCK, ["2", "--lease", "L1"]],
@@ -73,7 +76,7 @@ test.each<[string, object, string, string]>([
     "mpreg/config",
     { value: { gossip: { fanout: 4, interval: 2 } } },
     '{"gossip":{"fanout":5}}',
-    "lose gossip.interval.",
+    "lose gossip.interval,",
   ],
 ])("proposals create is guarded like a write: %s, %j", async (key, present, value, loss) => {
   holds(present, key);

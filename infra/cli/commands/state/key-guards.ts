@@ -9,6 +9,8 @@ import { callOk, isTransient, type Target } from "../../../base/api.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { progress } from "../../output.ts";
+import { CONFIG_KEY, lostFields } from "../../settings.ts";
+import { someOf } from "../../table.ts";
 import { LOOK_UP_WITHIN_MS } from "../look-up.ts";
 
 /** The key that readers get. The API's description leaves out its lease. */
@@ -17,6 +19,7 @@ export type PresentKey = Key & { readonly lease?: string | null };
 interface KeyChange extends Consent {
   readonly lease?: string | undefined;
   readonly fence?: string | undefined;
+  readonly ifVersion?: string | undefined;
   readonly ifAbsent?: boolean | undefined;
   readonly asText?: boolean | undefined;
 }
@@ -45,13 +48,19 @@ export async function guardWrite(
   const newType = change.ifAbsent ? null : typeChange(before.value, value);
   const leavesLease = lease && !change.ifAbsent && change.lease !== lease && !isHolder(before, change);
   const outcome = change.lease === undefined ? "would never expire" : "would move to another lease";
+  // A user who gives a version has read the value.
+  const isInformed = newType || change.ifAbsent || change.ifVersion !== undefined || isHolder(before, change);
+  const fields = isInformed ? [] : lostFields(before.value, value);
   const losses = [
+    ...(fields.length > 0 ? [`${key} would lose ${someOf(fields)}, because a write replaces the whole value`] : []),
     ...(newType ? [`${key} ${newType}`] : []),
     ...(leavesLease ? [`${key} belongs to the lease ${lease}, and ${outcome}. ${LOCK_IS_LOST}`] : []),
   ];
   const advice = leavesLease
     ? `To keep the lease, use state put with --lease ${quoted(lease)}`
-    : typeAdvice(before.value, value);
+    : fields.length > 0
+      ? fieldAdvice(key)
+      : typeAdvice(before.value, value);
   await guard([...losses, ...moreLosses], change, advice);
 }
 
@@ -77,6 +86,12 @@ function seemsFalse(text: string): boolean {
 /** A lock's holder names the lock's own key in its fence. */
 function isHolder({ key }: PresentKey, { fence }: KeyChange): boolean {
   return fence?.replace(/@\d+$/, "") === key;
+}
+
+function fieldAdvice(key: string): string {
+  return key === CONFIG_KEY
+    ? "mpreg config set changes a single setting"
+    : `mpreg state get ${quoted(key)} shows the fields to keep`;
 }
 
 function typeAdvice(before: unknown, after: unknown): string | undefined {

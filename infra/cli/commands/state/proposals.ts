@@ -13,12 +13,11 @@ import { describedValue, givenValue, type ValueOptions, withValue } from "../../
 import { print } from "../../output.ts";
 import { share, wholeNumber } from "../../parse-number.ts";
 import { DAY_MS, durationMs } from "../../parse-time.ts";
-import { CONFIG_KEY, lostSettings } from "../../settings.ts";
 import { mpregLine } from "../../shell.ts";
 import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { groupOf, shortValue } from "../values.ts";
-import { guardWrite, type PresentKey, peek } from "./key-guards.ts";
+import { guardWrite, peek } from "./key-guards.ts";
 import { warnIfOutside, warnOfNewKey } from "./key-hints.ts";
 import { idempotency } from "./state.ts";
 
@@ -115,7 +114,8 @@ async function create(key: string, typed: string | undefined, options: CreateOpt
   const scope = scopeOf({ scope: body.group });
   const isOutside = await warnIfOutside(key);
   const shown = await peek(target, key, scope);
-  await guardWrite(key, shown, body.value, options, shown ? lossesBesides(shown, body.value, options) : []);
+  const hidden = shown?.type && `${key} is an eventual key (${shown.type}), which a strong key would hide from readers`;
+  await guardWrite(key, shown, body.value, options, hidden ? [hidden] : []);
   const proposal = await callOk(target, ({ api }) => api.consensus.proposals.$post(input), UNTIL_DECIDED);
   print(options.json, proposal, () => {
     if (proposal.state === "rejected" || proposal.state === "expired") return outcome(proposal);
@@ -126,12 +126,6 @@ async function create(key: string, typed: string | undefined, options: CreateOpt
   });
   if (proposal.state === "rejected" || proposal.state === "expired") process.exitCode = EXIT.failed;
   else if (!shown && !isOutside && !key.startsWith("mpreg/")) await warnOfNewKey(target, key, body.value, { scope });
-}
-
-function lossesBesides({ key, type, value }: PresentKey, next: unknown, { ifAbsent }: CreateOptions): string[] {
-  if (type !== undefined) return [`${key} is an eventual key (${type}), which a strong key would hide from readers`];
-  const lost = key === CONFIG_KEY && !ifAbsent ? lostSettings(value, next) : [];
-  return lost.length > 0 ? [`${key} would lose ${lost.join(", ")}. mpreg config set changes a single setting`] : [];
 }
 
 async function vote(id: string, typed: string, options: VoteOptions): Promise<void> {
