@@ -28,7 +28,9 @@ export async function hubsNamed(
   const here = found.filter(({ state }) => states.includes(state));
   if (here.length === 0) {
     const line = mpregLine(`undrain ${name}`, stateDir);
-    const back = found.some(({ state }) => state === "left") ? `; ${line} brings back hubs that have left` : "";
+    const back = found.some(({ state }) => state === "left")
+      ? `; ${line} brings back hubs that have left`
+      : ". A failed hub takes no command, and returns by itself once it runs and can be reached";
     throw usageError(`${name} is gone: ${found.map((hub) => `${hub.hub_id} ${hub.state}`).join(", ")}${back}`);
   }
   const rank = ["local", "regional", "global"];

@@ -94,3 +94,9 @@ test("mpreg prints the remedy to standard error, and with --json only the edge's
   expect(text).toMatchObject({ code: 1, stdout: "", stderr: expect.stringContaining("mpreg route --explain") });
   expect(json).toMatchObject({ code: 1, stdout: `${JSON.stringify(problem)}\n`, stderr: "" });
 }, 30_000);
+
+test("only a command that has --idempotency-key advises it", () => {
+  const body = { code: "outcome_unknown", detail: "d", idempotency_key: "k" };
+  expect(printed(body, ["--idempotency-key"]).join()).toContain("add --idempotency-key k");
+  expect(printed(body).join()).not.toContain("--idempotency-key");
+});

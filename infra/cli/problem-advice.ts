@@ -25,6 +25,7 @@ const FLAGS_OF_FIELD: Readonly<Record<string, readonly string[]>> = {
 
 /** A parameter with a value, or a field that holds a time. The first part skips the user's own text in quotes. */
 const FIELD = /"[^"\n]*"|(?<= )([a-z_]+)=(?=[\w{])|(?<= )([a-z_]+_(?:ms|at))\b/g;
+const RETRY_FLAG = /\n +to retry safely, add --idempotency-key .*/;
 const BOUND = /Too (?:small|big): expected number to be ([<>])=(\d+)/;
 
 /** Returns any other error as it is. The result is for people, and not for `--json`. */
@@ -39,6 +40,7 @@ export function withAdvice(error: unknown, command: Command): unknown {
       (text, fault) => text.replace(`${fault.path}: ${fault.message}`, (said) => ofFlag(fault, given) ?? said),
       error.message,
     )
+    .replace(RETRY_FLAG, (line) => (suits(line, command) ? line : ""))
     .replace(FIELD, (whole, parameter?: string, time?: string) => {
       if (time !== undefined) return flagOf(time, given) ?? whole;
       const flag = parameter && flagOf(parameter, command.options);

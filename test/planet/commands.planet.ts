@@ -149,6 +149,7 @@ describe("lock", () => {
     child.kill("SIGTERM");
     expect((await ended).code).toBe(3);
     expect(await planet.mpreg(...cron, "100ms", "--", "echo", "ran")).toMatchObject({ code: 0, stdout: "ran\n" });
+    expect((await planet.mpreg("lock", "cron", "--hold", "100ms", "--", "true")).stderr).toContain("add --timeout 0s");
   });
 
   test("signals that reload a daemon reach the job each time, and a later stop is still graceful", async () => {

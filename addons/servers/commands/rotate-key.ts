@@ -4,9 +4,9 @@
  */
 import { resolve } from "node:path";
 import type { Command } from "commander";
-import { callOk } from "../../../infra/base/api.ts";
 import { CommandError, usageError } from "../../../infra/base/errors.ts";
 import { changePeerKey, fingerprintOf, loadSecrets } from "../../../infra/base/runtime/secrets.ts";
+import { lookUp } from "../../../infra/cli/commands/look-up.ts";
 import { type Consent, guard } from "../../../infra/cli/guard.ts";
 import { hideServerSecrets } from "../../../infra/cli/hide-secrets.ts";
 import { print, progress } from "../../../infra/cli/output.ts";
@@ -67,8 +67,7 @@ async function rotateServers({ finish, json, yes }: RotateKeyOptions): Promise<v
 async function lockedOut(roster: Roster): Promise<string[]> {
   const target = await viewerTarget(roster);
   const query = { limit: "1000" };
-  const page =
-    target && (await callOk(target, ({ api }) => api.clusters.$get({ query }), { timeoutMs: 3_000 }).catch(() => null));
+  const page = target && (await lookUp(target, ({ api }) => api.clusters.$get({ query })));
   const ids = (page?.clusters ?? []).flatMap(({ cluster_id, ttl_ms, declared }) =>
     ttl_ms && !declared ? cluster_id : [],
   );

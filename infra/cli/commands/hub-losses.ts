@@ -1,24 +1,24 @@
 /** Finds what is lost when hubs stop or are given up. A look-up that fails never stops the command. */
 import type { RegistryStatus } from "../../../client/answers.ts";
-import { type CallOptions, callOk, type Target } from "../../base/api.ts";
+import type { Target } from "../../base/api.ts";
 import { counted } from "../../base/plural.ts";
 import { someOf } from "../table.ts";
+import { lookUp } from "./look-up.ts";
 
 type Hubs = RegistryStatus["hubs"];
 
-const BRIEFLY: CallOptions = { timeoutMs: 3_000 };
 const MOST_KEYS = 1_000;
 
 const isRunning = ({ state }: Hubs[number]): boolean => state === "alive" || state === "suspect";
 
-function statusOf(target: Target): Promise<RegistryStatus | null> {
-  return callOk(target, ({ api }) => api.registry.status.$get(), BRIEFLY).catch(() => null);
+function statusOf(target: Target): Promise<RegistryStatus | undefined> {
+  return lookUp(target, ({ api }) => api.registry.status.$get());
 }
 
 /** Counts and names the keys in a region's own scope. Null if it has none, and undefined if it does not answer. */
 async function keysOf(target: Target, region: string): Promise<string | null | undefined> {
   const query = { scope: `region:${region}`, consistency: "stale", limit: String(MOST_KEYS) } as const;
-  const page = await callOk(target, ({ api }) => api.state.$get({ query }), BRIEFLY).catch(() => null);
+  const page = await lookUp(target, ({ api }) => api.state.$get({ query }));
   if (!page?.keys) return undefined;
   const names = page.keys.map(({ key }) => key).filter((key) => !key.startsWith("mpreg/"));
   const count = `${page.next_cursor ? "more than " : ""}${counted(names.length, "key")}`;
@@ -32,7 +32,7 @@ export async function shutdownLosses(target: Target, leaving: readonly string[])
   ) as [Hubs, Hubs];
   if (going.length === 0) return [];
   if (staying.length === 0) {
-    const listed = await callOk(target, ({ api }) => api.services.$get({ query: {} }), BRIEFLY).catch(() => null);
+    const listed = await lookUp(target, ({ api }) => api.services.$get({ query: {} }));
     const names = listed?.services?.map(({ name }) => name) ?? [];
     const served = clusters?.total
       ? `${counted(clusters.total, "cluster")}${names.length > 0 ? ` of ${someOf(names)}` : ""}`
@@ -55,7 +55,7 @@ export async function regionLosses(target: Target, region: string): Promise<stri
   const running = hubs.filter(isRunning).map(({ hub_id }) => hub_id);
   const [keys, page] = await Promise.all([
     running.length > 0 ? keysOf(target, region) : undefined,
-    callOk(target, ({ api }) => api.clusters.$get({ query: { region } }), BRIEFLY).catch(() => null),
+    lookUp(target, ({ api }) => api.clusters.$get({ query: { region } })),
   ]);
   const reporting = (page?.clusters ?? []).flatMap(({ cluster_id, ttl_ms }) => (ttl_ms ? cluster_id : []));
   return [

@@ -45,6 +45,11 @@ async function revoke(token: string | undefined, options: RevokeOptions): Promis
   const target = await resolveTarget(options, "admin");
   if (subject !== undefined)
     await guard(await subjectLosses(target, subject), options, "To revoke one token, give that token or its id");
+  // `mpreg token` gives each token a UUID, and the ids of other issuers are random too.
+  else if (!isWhole(token) && /^\D{1,16}$|@/.test(what.token_id ?? ""))
+    progress(
+      `warning: ${what.token_id} looks like a name, but is read as the id of one token. For all tokens of that name, use --subject ${quoted(what.token_id ?? "")}`,
+    );
   const revoked = await callOk(target, ({ admin }) => admin.revocations.$post({ header: {}, json: what }));
   const whose =
     revoked.subject === undefined ? `token ${revoked.token_id}` : `all tokens of ${revoked.subject} until now`;

@@ -7,6 +7,7 @@ import { servicesOf } from "../../../../hub-core/services/declaration/service-ho
 import { callOk, segment, type Target } from "../../../base/api.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
+import { commandNamespace } from "../../project.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { withHint } from "../look-up.ts";
 
@@ -33,7 +34,7 @@ async function turn(on: boolean, typed: string, options: TargetOptions & Consent
   const site = sitesByHost(sites).find(host);
   if (on && site && !site.maintenance_since) await guard(otherHosts(site.hosts, host), options);
   if (!on && site?.maintenance_since) await recheck(target, site);
-  const json = { namespace: (site ?? sites[0])?.namespace, host, on };
+  const json = { namespace: (site ?? sites[0])?.namespace ?? (await commandNamespace()), host, on };
   const switched = callOk(target, ({ api }) => api.sites.maintenance.$post({ header: {}, json }));
   const answer = await withHint(switched, ["site_unknown"], () =>
     sites.length === 0 || !host.includes(".") ? NOT_A_SITE : undefined,

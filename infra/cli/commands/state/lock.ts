@@ -54,6 +54,8 @@ async function runLocked(key: string, words: readonly string[], flags: LockFlags
   const ttlMs = durationMs(flags.ttl, "--ttl", TTL);
   const timeoutMs = flags.timeout === undefined ? Infinity : durationMs(flags.timeout, "--timeout", { unit: "s" });
   const holdMs = flags.hold === undefined ? 0 : durationMs(flags.hold, "--hold", { mostMs: TTL.mostMs });
+  if (holdMs > 0 && timeoutMs >= holdMs)
+    progress("warning: other machines outwait --hold, and then run the command too. To skip it, add --timeout 0s");
   checkKey(key);
   const named = flags.edges?.map((url) => edgeUrl(url, "--edges")) ?? [];
   const resolve = (): Promise<Target> => resolveTarget({ ...flags, ...(named[0] && { url: named[0] }) }, "operator");
