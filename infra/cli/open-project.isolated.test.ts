@@ -45,7 +45,7 @@ beforeEach(() => {
     "shop/src/pages/index.ts": "",
   });
   process.chdir(join(top, "shop/src/pages"));
-  for (const name of ["JWT_SECRET_KEY", "MPREG_URL", "MPREG_CONFIRM"]) vi.stubEnv(name, undefined);
+  for (const name of ["JWT_SECRET_KEY", "MPREG_URL", "MPREG_TOKEN", "MPREG_CONFIRM"]) vi.stubEnv(name, undefined);
   errors = "";
   vi.spyOn(process.stderr, "write").mockImplementation((text) => {
     errors += String(text);
@@ -126,6 +126,38 @@ test("broken secrets above do not stop a script that names its edge", async () =
   await expect(openProject(["status"])).rejects.toThrow("../../mpreg-secrets.env:1");
   await openProject(["status", "--url", "http://127.0.0.1:1"]);
   expect(errors).toContain("warning: ../../mpreg-secrets.env:1");
+});
+
+test.each([
+  ["status", true],
+  ["verify --wait 5s", true],
+  ["status --url http://127.0.0.1:2", false],
+  ["agent --dns 8600 --edges http://127.0.0.1:2", false],
+  ["agent --config cluster.yaml", false],
+  ["verify --wait 5s http://127.0.0.1:2", false],
+])("for %s, the use of the URL and the token in the secrets above is %s", async (line, isUsed) => {
+  write({ "shop/mpreg-secrets.env": "MPREG_URL=http://127.0.0.1:1\nMPREG_TOKEN=shop\n" });
+  await openProject(line.split(" "));
+  expect([process.env.MPREG_URL, process.env.MPREG_TOKEN].filter(Boolean)).toHaveLength(isUsed ? 2 : 0);
+});
+
+test("token signs with the key of its environment, whatever the project above needs", async () => {
+  write({ "shop/mpreg-federation.yaml": PLAIN.replace("name: first", `name: \${UNSET_NAME}`) });
+  vi.stubEnv("JWT_SECRET_KEY", "s".repeat(64));
+  expect(await run("token --role viewer")).toMatch(/^eyJ/);
+  await openProject(["token", "revocations"]);
+  expect(inProject()).toBe("../..");
+});
+
+test("console says why its link has no token", async () => {
+  const url = "http://127.0.0.1:1";
+  write({ "shop/mpreg-federation.yaml": PLAIN.replace("id: us-east,", `id: us-east, url: "${url}",`) });
+  await run(`console --url ${url}`);
+  expect(errors).toBe("");
+  vi.stubEnv("JWT_SECRET_KEY", undefined);
+  rmSync(join(top, "shop/mpreg-secrets.env"));
+  expect(await run(`console --url ${url}`)).toBe(`${url}/console/\n`);
+  expect(errors).toMatch(/^warning: this link has no token.*\n.* \.\.\/\.\.\/mpreg-secrets\.env is missing/);
 });
 
 test("a Worker's folder beside the federation's is told where the project is", () => {

@@ -1,7 +1,7 @@
 /** Decides which folder is a command's project. This comes before the parser, because the secrets may set `MPREG_URL`. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { setProjectFolder } from "../base/project-folder.ts";
+import { inProject, setProjectFolder } from "../base/project-folder.ts";
 import { progress } from "./output.ts";
 import { programFor } from "./program.ts";
 import { FEDERATION_FILE, loadProjectSecrets, projectAbove, tolerateAbove } from "./project.ts";
@@ -17,25 +17,40 @@ export async function openProject(args: readonly string[]): Promise<void> {
   const own = args.slice(0, args.includes("--") ? args.indexOf("--") : undefined);
   const hasFlag = (flag: string): boolean => own.some((arg) => arg.split("=")[0] === flag);
   const [name = ""] = own;
-  const above = STAY.includes(name) || hasFlag("--state-dir") ? undefined : projectAbove();
+  const above = STAY.includes(name) || hasFlag("--state-dir") || signsWithOwnKey(own) ? undefined : projectAbove();
   if (above !== undefined && ENTER.includes(name)) process.chdir(above);
   else if (above !== undefined && !OF_FEDERATION.includes(name)) setProjectFolder(above);
   else if (above !== undefined && !hasFlag("--topology") && (await meansProject(own, above))) {
     setProjectFolder(above);
     progress(`using the project in ${above}`);
   }
-  const namesEdge = hasFlag("--url") || Boolean(process.env.MPREG_URL?.trim());
-  await (namesEdge ? loadProjectSecrets().catch(tolerateAbove) : loadProjectSecrets());
+  const namesEdge =
+    ["--url", "--edges"].some(hasFlag) ||
+    Boolean(process.env.MPREG_URL?.trim()) ||
+    (name === "agent" && hasFlag("--config")) ||
+    (name === "verify" && (await hasOperands(own)));
+  if (!namesEdge || inProject() === ".") return loadProjectSecrets();
+  // The project's token must not go to another edge, and its URL must not replace the edges of a cluster file.
+  await loadProjectSecrets(["MPREG_URL", "MPREG_TOKEN"]).catch(tolerateAbove);
+}
+
+/** A script that gives `mpreg token` a key must not get a token of the project above instead. */
+function signsWithOwnKey([name, second = "issue"]: readonly string[]): boolean {
+  const { JWT_SECRET_KEY, MPREG_CONFIG_PATH } = process.env;
+  return name === "token" && /^(issue$|-)/.test(second) && Boolean(JWT_SECRET_KEY || MPREG_CONFIG_PATH);
 }
 
 /** Another federation must get neither the project's keys nor its state and wrangler files. */
-async function meansProject([name, ...args]: readonly string[], folder: string): Promise<boolean> {
-  if (name === "start") return existsSync(join(folder, FEDERATION_FILE));
-  const command = (await programFor([name ?? ""])).commands.find((each) => each.name() === name);
+async function meansProject(args: readonly string[], folder: string): Promise<boolean> {
+  return args[0] === "start" ? existsSync(join(folder, FEDERATION_FILE)) : !(await hasOperands(args));
+}
+
+async function hasOperands([name = "", ...args]: readonly string[]): Promise<boolean> {
+  const command = (await programFor([name])).commands.find((each) => each.name() === name);
   try {
-    return command?.configureOutput({ outputError() {}, writeErr() {} }).parseOptions(args).operands.length === 0;
+    return command?.configureOutput({ outputError() {}, writeErr() {} }).parseOptions(args).operands.length !== 0;
   } catch {
     // The real parser reports the mistake.
-    return false;
+    return true;
   }
 }

@@ -87,13 +87,13 @@ export async function refuseClone(): Promise<void> {
 }
 
 /** Adds the project's secrets to the environment. A variable that is already set wins, so that CI needs no file. */
-export async function loadProjectSecrets(): Promise<void> {
+export async function loadProjectSecrets(except: readonly string[] = []): Promise<void> {
   const file = existing(SECRETS_FILE);
   if (file === undefined) return;
   const { values, errors, warnings } = parseSecrets(await readText(file), process.env);
   if (errors.length > 0) throw usageError(errors.map((error) => `${file}:${error}`).join("\n"));
   for (const warning of warnings) progress(`warning: ${file}:${warning}`);
-  for (const [name, value] of values) if (value) process.env[name] = value;
+  for (const [name, value] of values) if (value && !except.includes(name)) process.env[name] = value;
 }
 
 /** A script in a subfolder that names its edge needs no project. A fault in the project's files is only a warning there. */

@@ -16,11 +16,17 @@ export function consoleCommand(command: Command): Command {
     .addOption(new Option("--role <role>", "the role to sign in with").choices(ROLES).default("admin"))
     .option("--open", "open it in the browser")
     .action(async (options: ConsoleOptions) => {
-      const { url, token, servers } = await resolveTarget(options, options.role);
+      const { url, token, servers, tokenAdvice } = await resolveTarget(options, options.role);
       const relay =
         servers && (await (await import("../../../../addons/servers/deploy/reach.ts")).openRelay(url, servers));
       if (relay) progress("The link works while this command runs. Press Ctrl-C to end it.");
       const link = consoleLink(relay ?? url, token);
+      if (token === null)
+        progress(
+          ["warning: this link has no token, so it does not sign you in", ...(tokenAdvice?.(options.role) ?? [])].join(
+            "\n  ",
+          ),
+        );
       if (options.open) await openInBrowser(link);
       print(options.json, { url: link }, () => link);
     });
