@@ -57,3 +57,23 @@ test("lists show the namespace only if there is more than default", async () => 
   expect((await edge.run("clusters")).out).toMatch(/NAMESPACE\na .* default\nb .* shop\n/);
   expect((await edge.run("services")).out).toMatch(/NAMESPACE\nweb .* default 1\/1, shop 0\/1\n/);
 });
+
+test("services does not count a critical cluster as healthy in its namespace", async () => {
+  const clusters = [
+    cluster("a", "default", offer("web")),
+    { ...cluster("b", "shop", offer("web")), state: "critical" },
+  ];
+  const services = [{ name: "web", healthy: 1, clusters: 2, capacity: null, load: 0, regions: ["eu-west"] }];
+  edge.says = () => [200, { clusters, services, active: [], next_cursor: null }];
+  expect((await edge.run("services")).out).toContain("default 1/1, shop 0/1\n");
+});
+
+test("services takes the namespaces from the totals, instead of reading all clusters", async () => {
+  const shares = [{ namespace: "shop", name: "web", clusters: 20_000, healthy: 20_000 }];
+  const totals = { has_namespaces: true, found_services: 1, services: shares };
+  const services = [{ ...shares[0], capacity: null, load: 0, regions: ["eu-west"] }];
+  edge.says = () => [200, { clusters: [], totals, services, active: [], next_cursor: null }];
+  expect((await edge.run("services")).out).toMatch(/NAMESPACE\nweb .* shop\n/);
+  const listings = edge.asked.map(({ url }) => url).filter((url) => url.startsWith("/api/clusters"));
+  expect(listings).toEqual(["/api/clusters?totals=services&limit=1"]);
+});

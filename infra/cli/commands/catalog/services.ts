@@ -1,11 +1,14 @@
 /** `mpreg services`: what the clusters offer. */
 import type { Command } from "commander";
 import type { Cluster, ServiceDetail, ServicePage } from "../../../../client/answers.ts";
+import type { RegistryAnswers } from "../../../../hub-core/catalog/registry/index.ts";
+import type { Target } from "../../../base/api.ts";
 import { allClusters, allServices, recordOf, warnIfPartial } from "../../catalog.ts";
 import { print } from "../../output.ts";
 import { type Column, longTable, namespaceColumn, percent, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { activeParagraph, activeServices } from "../active-clusters.ts";
+import { lookUp } from "../look-up.ts";
 import { promoteCommand } from "./promote.ts";
 
 type Usage = Pick<Service, "capacity" | "load">;
@@ -13,7 +16,8 @@ type Service = ServicePage["services"][number];
 type Totals = Omit<ServiceDetail["by_region"][number], "region">;
 /** A service at one cluster. */
 type Offer = Omit<Cluster["services"][number], "name">;
-type NamedOffer = Pick<Cluster["services"][number], "name" | "healthy"> & Pick<Cluster, "namespace">;
+/** Some clusters of a service in one namespace. */
+type Share = NonNullable<RegistryAnswers["cluster-list"]["totals"]>["services"][number];
 
 const USAGE_COLUMNS: readonly Column<Usage>[] = [
   { title: "capacity", value: ({ capacity }) => capacity ?? "no limit", align: "right" },
@@ -47,11 +51,9 @@ async function list(options: TargetOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
   const services = await allServices(target);
   const active = options.json ? [] : await activeServices(target);
-  // The list of services has no namespaces, so they come from the clusters.
-  const clusters = options.json || services.length === 0 ? [] : await allClusters(target).catch(() => []);
-  const offers = clusters.flatMap(({ namespace, services }) => services.map((offer) => ({ ...offer, namespace })));
+  const shares = options.json || services.length === 0 ? [] : await allShares(target);
   print(options.json, { services }, () =>
-    [services.length === 0 ? "no services" : serviceTable(services, offers), ...activeParagraph(active)].join("\n\n"),
+    [services.length === 0 ? "no services" : serviceTable(services, shares), ...activeParagraph(active)].join("\n\n"),
   );
 }
 
@@ -70,7 +72,12 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
     [
       serviceTable(
         [service],
-        service.offered_by.map((offer) => ({ ...offer, name: service.name })),
+        service.offered_by.map(({ namespace, healthy }) => ({
+          namespace,
+          name: service.name,
+          clusters: 1,
+          healthy: Number(healthy),
+        })),
       ),
       ...activeParagraph(active.filter((one) => one.service === service.name)),
       table([{ title: "region", value: (one) => one.region }, ...TOTAL_COLUMNS], service.by_region),
@@ -88,9 +95,22 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
   );
 }
 
-function serviceTable(services: readonly Service[], offers: readonly NamedOffer[]): string {
-  const byName = Map.groupBy(offers, ({ name }) => name);
-  const namespaces = namespaceColumn(offers).map(
+/** The list of services has no namespaces. Reading all clusters is slow, so it is done only if the totals do not suffice. */
+async function allShares(target: Target): Promise<readonly Share[]> {
+  const query = { totals: "services", limit: "1" } as const;
+  const totals = (await lookUp(target, ({ api }) => api.clusters.$get({ query })))?.totals;
+  if (totals && (!totals.has_namespaces || totals.services.length === totals.found_services)) return totals.services;
+  const clusters = await allClusters(target).catch(() => []);
+  return clusters.flatMap(({ namespace, state, vouched, services }) => {
+    // A service keeps `healthy` while its cluster is critical or drained.
+    const serves = vouched && (state === "passing" || state === "warning");
+    return services.map(({ name, healthy }) => ({ namespace, name, clusters: 1, healthy: Number(serves && healthy) }));
+  });
+}
+
+function serviceTable(services: readonly Service[], shares: readonly Share[]): string {
+  const byName = Map.groupBy(shares, ({ name }) => name);
+  const namespaces = namespaceColumn(shares).map(
     (column): Column<Service> => ({ ...column, value: ({ name }) => namespacesOf(byName.get(name) ?? []) }),
   );
   return longTable(
@@ -105,11 +125,13 @@ function serviceTable(services: readonly Service[], offers: readonly NamedOffer[
 }
 
 /** Totals count all namespaces, so each of several gets its own count of healthy clusters. */
-function namespacesOf(offers: readonly NamedOffer[]): string | undefined {
-  const groups = [...Map.groupBy(offers, ({ namespace }) => namespace)];
+function namespacesOf(shares: readonly Share[]): string | undefined {
+  const sum = (own: readonly Share[], field: "healthy" | "clusters"): number =>
+    own.reduce((total, share) => total + share[field], 0);
+  const groups = [...Map.groupBy(shares, ({ namespace }) => namespace)];
   if (groups.length <= 1) return groups[0]?.[0];
   return groups
-    .map(([namespace, own]) => `${namespace} ${own.filter(({ healthy }) => healthy).length}/${own.length}`)
+    .map(([namespace, own]) => `${namespace} ${sum(own, "healthy")}/${sum(own, "clusters")}`)
     .sort()
     .join(", ");
 }
