@@ -144,8 +144,7 @@ export const ERROR_CODES = {
     status: [409],
     retry: "futile",
     cause: "The other clusters could not carry the load during the maintenance window.",
-    remedy: "Add capacity, move an overlapping window, or add `--force`.",
-    api: "Send `force`.",
+    remedy: "Add capacity, or move an overlapping window.",
   },
   catalog_unavailable: {
     status: [503],
