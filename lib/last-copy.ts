@@ -9,6 +9,7 @@ export interface Offering {
 
 interface Listed extends Pick<Offering, "cluster_id"> {
   readonly services: readonly { readonly name: string; readonly healthy: boolean }[];
+  readonly vouched?: boolean;
   readonly endpoints: readonly { readonly url: string }[];
   readonly sick_endpoints?: readonly { readonly service: string; readonly url: string }[] | undefined;
 }
@@ -57,8 +58,9 @@ export async function withoutHealthy(
   return (await Promise.all(found)).flat();
 }
 
-/** A cluster that passes its check does not count if all its endpoints fail visitors. */
-function isHealthyFor({ services, endpoints, sick_endpoints: sick = [] }: Listed, service: string): boolean {
+/** A passing cluster does not count if all its endpoints fail visitors, or if no hub has confirmed it since its own failed. */
+function isHealthyFor({ services, endpoints, vouched, sick_endpoints: sick = [] }: Listed, service: string): boolean {
+  if (vouched === false) return false;
   const isSick = ({ url }: { readonly url: string }): boolean =>
     sick.some((one) => one.url === url && one.service === service);
   return services.some(({ name, healthy }) => name === service && healthy) && !endpoints.every(isSick);

@@ -98,6 +98,12 @@ test("register reports a missing place, a similar service and a failed first che
   expect(again.stderr).toContain("typo fails its first check: cannot connect");
 });
 
+test("register does not report the failure that it has just corrected", async () => {
+  await expect.poll(() => cluster("typo")).toMatchObject({ state: "critical" });
+  const { stderr } = await mpreg(`register --id typo --service wbe --endpoint ${first} --check /health`);
+  expect(stderr).not.toContain("fails its first check");
+});
+
 test("status names a service without a healthy cluster, whose dead copy can be removed without a question", async () => {
   await mpreg("clusters remove typo --yes");
   await register("dead-1", NOTHING_LISTENS);

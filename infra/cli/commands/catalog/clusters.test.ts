@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { testEdge } from "../edge.test-helper.ts";
+import { runGuarded } from "../guarded.test-helper.ts";
 import { windowOf } from "./clusters.ts";
 
 const edge = testEdge();
@@ -16,6 +17,24 @@ test("a misspelled id removes nothing, and the error names the similar one", asy
   edge.says = ({ url }) => (url.includes("?") ? [200, { clusters: [{ cluster_id: "london-1" }] }] : [404, {}]);
   expect((await edge.run("clusters", "remove", "london-2")).error?.message).toContain("did you mean london-1?");
   expect(edge.asked.map(({ method }) => method)).not.toContain("DELETE");
+});
+
+test.each([
+  ["has passed its check", {}, null, true],
+  ["has not passed its last check", {}, "an endpoint fails its check", false],
+  ["has lost only one endpoint", { failing_endpoints: [{}] }, "an endpoint fails its check", true],
+  ["is unverified", { vouched: false }, null, false],
+])("the guard of remove judges another passing copy that %s", async (_, fields, fault, passes) => {
+  const services = [{ name: "web", healthy: true }];
+  const own = { cluster_id: "a", namespace: "default", state: "passing", services, endpoints: [{ url: "http://a" }] };
+  const other = { ...own, cluster_id: "b", hub_id: "eu", health_check: {}, ...fields };
+  edge.says = ({ url }) => {
+    if (url.startsWith("/hubs/eu/api/traffic/use?cluster=b")) return [200, { views: [{ readiness: { fault } }] }];
+    const clusters = url.includes("state=passing") ? [own, other] : [];
+    return [200, url === "/api/clusters/a" ? own : { clusters, next_cursor: null }];
+  };
+  const { hasWritten, messages } = await runGuarded(edge, "clusters", "remove", "a");
+  expect([hasWritten, messages.includes("web: no healthy cluster would be left")]).toEqual([passes, !passes]);
 });
 
 test("undrain ends the drain of a cluster whose instance has left", async () => {

@@ -207,7 +207,6 @@ async function maintain(id: string, options: TargetOptions & WindowOptions): Pro
   const outcome = `It has a window from ${json.starts_at} to ${json.ends_at}.`;
   if (await changesWhileAbsent(id, options, plan, outcome)) return;
   const { target, cluster, input } = await find(id, options);
-
   const changed = await callOk(target, ({ api }) => plan(api.clusters[":id"], input));
   for (const warning of changed.warnings ?? []) progress(`warning: ${warning}`);
   const former = cluster.maintenance;

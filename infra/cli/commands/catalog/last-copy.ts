@@ -1,15 +1,46 @@
 /** Reads the records from which lib/last-copy.ts finds the services without a healthy cluster. */
 import type { Cluster } from "../../../../client/answers.ts";
 import { type NamedService, serviceName } from "../../../../hub-core/base/service-name.ts";
+import type { Readiness } from "../../../../hub-core/catalog/registry/index.ts";
 import * as rule from "../../../../lib/last-copy.ts";
 import type { Target } from "../../../base/api.ts";
+import { progress } from "../../output.ts";
 import { lookUp } from "../look-up.ts";
 
 const PAGE = "20";
 const MOST_SERVICES = 20;
+const MOST_ASKED = 3;
 
-export function lastCopyLosses(target: Target, cluster: rule.Offering): Promise<string[]> {
-  return rule.lastCopyLosses((filter) => pageOf(target, filter), cluster);
+/** A new cluster is passing until several checks have failed, so the hubs of a few other clusters are asked too. */
+export async function lastCopyLosses(target: Target, cluster: rule.Offering): Promise<string[]> {
+  const unready = new Set<string>();
+  const losses = await rule.lastCopyLosses(async (filter) => {
+    const page = await pageOf(target, filter);
+    const others = page?.clusters.filter(({ cluster_id }) => cluster_id !== cluster.cluster_id) ?? [];
+    if (!page || others.length > MOST_ASKED) return page;
+    await Promise.all(others.map(async (other) => (await isUnready(target, other)) && unready.add(other.cluster_id)));
+    return { ...page, clusters: others.filter(({ cluster_id }) => !unready.has(cluster_id)) };
+  }, cluster);
+  if (losses.length > 0)
+    for (const id of unready)
+      progress(`note: ${id} does not count as healthy, because it has not passed its last check`);
+  return losses;
+}
+
+/** A cluster with `failing_endpoints` has other endpoints that work. */
+async function isUnready(
+  target: Target,
+  { cluster_id, hub_id, health_check, failing_endpoints = [] }: Cluster,
+): Promise<boolean> {
+  if (!health_check || failing_endpoints.length > 0) return false;
+  return Boolean((await readinessOf(target, hub_id, cluster_id))?.fault);
+}
+
+/** The latest checks of a cluster, which only its own hub knows. */
+export async function readinessOf(target: Target, hub: string, id: string): Promise<Readiness | undefined> {
+  const query = { cluster: id, hubs: "own" } as const;
+  const use = await lookUp(target, ({ api }) => api.traffic.use.$get({ query }), hub);
+  return use?.views.find((view) => view.readiness)?.readiness;
 }
 
 export async function withOpenServices(target: Target, cluster: Cluster): Promise<Cluster> {

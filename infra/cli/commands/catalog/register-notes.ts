@@ -1,6 +1,6 @@
 /** Reports the mistakes that `mpreg register` can see only after the hub has accepted a cluster. */
+import type { Cluster } from "../../../../client/answers.ts";
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../../../hub-core/base/types.ts";
-
 import { sleep } from "../../../../lib/waits.ts";
 import type { Target } from "../../../base/api.ts";
 import { quoted } from "../../../base/quoted.ts";
@@ -8,6 +8,7 @@ import { progress } from "../../output.ts";
 import { suggestion } from "../../parse-name.ts";
 import { visibleLine } from "../../visible.ts";
 import { lookUp } from "../look-up.ts";
+import { readinessOf } from "./last-copy.ts";
 import { type Registration, registeredAs } from "./register-guard.ts";
 
 const FIRST_CHECK_WITHIN_MS: DurationMs = 4_000;
@@ -23,32 +24,38 @@ export async function explainMissingPlace(target: Target, { cluster_id: id }: Re
   progress(`note: ${id} has no place, so it counts as next to ${where}. If it runs elsewhere, add --place CITY`);
 }
 
-/** `sentAt` is the `performance.now()` at which the registration was sent. Older results concern its predecessor. */
-export async function reportFirstCheck(target: Target, hub: string, sent: Registration, sentAt: number): Promise<void> {
+/** A registration on its way. Results from before `at`, which is a `performance.now()`, concern its predecessor. */
+interface Sending {
+  readonly sent: Registration;
+  readonly at: number;
+  readonly before: Cluster | undefined;
+}
+
+export async function reportFirstCheck(target: Target, hub: string, sending: Sending): Promise<void> {
+  const { sent, before } = sending;
   const { cluster_id: id } = sent;
   const until = performance.now() + FIRST_CHECK_WITHIN_MS;
-  let failure = await lastCheck(target, hub, id, sentAt);
+  let failure = await lastCheck(target, hub, sending);
   for (let pauseMs = POLL_MS; failure === undefined && performance.now() < until; pauseMs += POLL_MS) {
     await sleep(pauseMs);
-    failure = await lastCheck(target, hub, id, sentAt);
+    failure = await lastCheck(target, hub, sending);
   }
-  if (failure === undefined)
-    progress(`note: no check of ${id} has failed yet. Look again with mpreg clusters check ${id}`);
+  const open = before?.check_failing ? `${id} has not recovered yet` : `no check of ${id} has failed yet`;
+  if (failure === undefined) progress(`note: ${open}. Look again with mpreg clusters check ${id}`);
   else if (failure !== null)
     progress(`warning: ${id} fails its first check: ${visibleLine(failure)}\n${adviceFor(sent)}`);
 }
 
-async function lastCheck(target: Target, hub: string, id: string, sentAt: number): Promise<Failure> {
-  const query = { cluster: id, hubs: "own" } as const;
-  const use = await lookUp(target, ({ api }) => api.traffic.use.$get({ query }), hub);
-  const isNew = ({ age_ms }: { readonly age_ms: DurationMs }): boolean => age_ms <= performance.now() - sentAt;
-  const readiness = use?.views.find((view) => view.readiness)?.readiness;
+async function lastCheck(target: Target, hub: string, { sent, at, before }: Sending): Promise<Failure> {
+  const isNew = ({ age_ms }: { readonly age_ms: DurationMs }): boolean => age_ms <= performance.now() - at;
+  const readiness = await readinessOf(target, hub, sent.cluster_id);
   if (readiness?.failed_check) return isNew(readiness.failed_check) ? readiness.failed_check.reason : undefined;
   if (readiness?.fault === null) return isNew(readiness) ? null : undefined;
   // An older hub, and one that is asked with an agent's token, shows a failure only once the cluster is critical.
-  const cluster = await registeredAs(target, id);
-  const hasFailed = cluster?.check_failing && isNew(cluster);
-  return hasFailed ? cluster.reason : undefined;
+  const cluster = await registeredAs(target, sent.cluster_id);
+  if (!cluster?.check_failing) return before?.check_failing && cluster ? null : undefined;
+  // A corrected cluster keeps its predecessor's reason until it has passed several checks.
+  return isNew(cluster) && cluster.reason !== before?.reason ? cluster.reason : undefined;
 }
 
 function adviceFor({ endpoints, health_check: check }: Registration): string {

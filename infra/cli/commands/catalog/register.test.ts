@@ -61,7 +61,7 @@ test("an ambiguous place is explained, and a full name is not", async () => {
   await edge.run(...BARE, "--check", "/", "--place", "Portland, ME");
   expect(remarks).toBe("");
   await edge.run(...BARE, "--check", "/", "--place", "portland");
-  expect(remarks).toMatch(/^portland was read as Portland, OR, US\. .* --place .Portland, ME, US./);
+  expect(remarks).toMatch(/^the place was read as Portland, OR, US\. .* write .Portland, ME, US./);
 });
 
 test.each([

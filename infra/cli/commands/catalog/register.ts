@@ -12,7 +12,6 @@ import { LAST_TIER } from "../../../../hub-core/base/input/ranking-metadata.ts";
 import { endpointUrlSchema } from "../../../../hub-core/base/input/schemas.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import { isHttp } from "../../../../hub-core/base/network/endpoint-address.ts";
-
 import { readCheck } from "../../../../hub-core/services/files/check.ts";
 import { agentKeysIn, readRegistration } from "../../../../hub-core/services/files/registration-file.ts";
 import { type OfferedService, offeredService, SERVICE_FORM } from "../../../../lib/parse-service.ts";
@@ -26,7 +25,7 @@ import { namespaceOption } from "../../namespace-option.ts";
 import { print, progress } from "../../output.ts";
 import { separateNames } from "../../parse-name.ts";
 import { coordinates, wholeNumber } from "../../parse-number.ts";
-import { placeFlag } from "../../parse-place.ts";
+import { placeFlag, placeNote } from "../../parse-place.ts";
 import { DAY_MS, durationMs, spoken } from "../../parse-time.ts";
 import { mpregLine } from "../../shell.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
@@ -128,21 +127,15 @@ async function register(options: RegisterOptions, command: Command): Promise<voi
     ].join("\n"),
   );
   for (const note of notes) progress(note);
-  if (options.place !== undefined) explainPlace(options.place);
+  const ambiguity = options.place && placeNote(placeFlag(options.place));
+  if (ambiguity) progress(ambiguity);
   if (sent && !sent.coordinates) await explainMissingPlace(target, sent);
-  if (sent?.health_check) await reportFirstCheck(target, hub, sent, sentAt);
+  if (sent?.health_check) await reportFirstCheck(target, hub, { sent, at: sentAt, before });
   if ((json.health_check ?? json.check ?? json.ttl_ms) === undefined) {
     progress(
       `warning: ${id} has neither a check nor a ttl, so nobody will notice its failure. Add --check /health, or run mpreg agent beside it`,
     );
   }
-}
-
-function explainPlace(typed: string): void {
-  const { label, others } = placeFlag(typed);
-  if (others.length === 0) return;
-  const choices = others.map((other) => `--place ${quoted(other)}`).join(" or ");
-  progress(`${typed} was read as ${label}. For another one, register again with ${choices}`);
 }
 
 /** Builds a curl command for the user. It refers to the token instead of printing it. */
