@@ -41,6 +41,9 @@ test("POST /api/simulate predicts the effect without changing anything", async (
     loads: [{ cluster_id: "far" }],
     totals: { moves: 2, moved_in_flight: 4, loads: 2 },
   });
+  expect(await (await suppose({ drain_hubs: ["us-east"], services: [] })).json()).toMatchObject({
+    warnings: [{ code: "no_hub_left", message: expect.stringContaining("2 of the clusters") }],
+  });
   expect(edge.catalog()).toEqual(before);
   expect(await (await suppose({ fail: ["atlantis"] })).json()).toMatchObject({ status: 422, unknown: ["atlantis"] });
   const lost = await suppose({ demand: [{ from: "Erewhon", service: "checkout", rps: 1 }] });

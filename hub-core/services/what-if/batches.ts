@@ -11,6 +11,8 @@ export interface Survey {
   readonly named: readonly ClusterView[];
   /** The number of clusters of each service. */
   readonly sizes: ReadonlyMap<string, number>;
+  /** The number of clusters of each hub. The hubs' records in a mirror lack it. */
+  readonly owned: ReadonlyMap<string, number>;
 }
 
 export interface Batch {
@@ -26,13 +28,15 @@ export function* survey(catalog: CatalogView, supposition: Supposition, pace: Pa
   const regions = new Set([...fail, ...drain]);
   const named: ClusterView[] = [];
   const sizes = new Map<string, number>();
+  const owned = new Map<string, number>();
   for (const cluster of catalog.clusters()) {
+    owned.set(cluster.owner, (owned.get(cluster.owner) ?? 0) + 1);
     const { clusterId, region, services } = cluster.record;
     if (ids.has(clusterId) || regions.has(region)) named.push(cluster);
     for (const { name } of services) sizes.set(name, (sizes.get(name) ?? 0) + 1);
     yield* pace.did(READING);
   }
-  return { named, sizes };
+  return { named, sizes, owned };
 }
 
 /** Services do not affect each other, because each has its own capacity. There is always at least one batch. */

@@ -1,9 +1,9 @@
 /** Finds what makes a simulated change unsafe. A fault that exists before the change causes no warning. */
-import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { noClusterText, serviceName } from "../../base/service-name.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { armsOf, isOn, sidesOf } from "../../catalog/routing/index.ts";
 import { serviceKey } from "../active/lease.ts";
+import type { Survey } from "./batches.ts";
 import type { CatalogCopy } from "./copy.ts";
 import { type Flow, offerKey } from "./flow.ts";
 import { type Policy, serversIn } from "./policy.ts";
@@ -29,6 +29,7 @@ interface Side {
   readonly view: CatalogCopy;
   readonly policy: Policy;
   readonly flow: Flow;
+  readonly owned: Survey["owned"];
 }
 
 export function warningsOf(groups: readonly ClientGroup[], { before, after }: Change<Side>): Warning[] {
@@ -58,7 +59,7 @@ function faultsOf(groups: readonly ClientGroup[], side: Side): Warning[] {
       ? stillActive(group, side)
       : [...splitFaults(group, side), ...smallSides(group, side)];
   });
-  return [...ofServices, ...withoutHub(side.view)];
+  return [...ofServices, ...withoutHub(side)];
 }
 
 /** Routes still name an ejected cluster, but it fails its visitors. */
@@ -112,11 +113,12 @@ function smallSides(group: ClientGroup, { view, policy, flow }: Side): Warning[]
   });
 }
 
-function withoutHub(view: CatalogView): Warning[] {
-  const records = [...view.hubs()].flatMap(({ state, record }) => (record && !isGone(state) ? [record] : []));
+function withoutHub({ view, owned }: Side): Warning[] {
   let homeless = 0;
-  for (const { draining, clusters, capacity } of records)
-    homeless += draining ? clusters : Math.min(0, clusters - capacity);
+  for (const { hubId, state, record } of view.hubs()) {
+    const clusters = owned.get(hubId) ?? 0;
+    if (record && !isGone(state)) homeless += record.draining ? clusters : Math.min(0, clusters - record.capacity);
+  }
   if (homeless <= 0) return [];
   const message = `no other hub would have room for ${homeless} of the clusters, and nothing checks them once their hub stops`;
   return [{ code: "no_hub_left", message }];

@@ -125,7 +125,7 @@ export function* whatIf(
   { streams, counted = [], services, within = null }: Scope,
 ): Generator<void, Reply<Consequences>> {
   const pace = new Pace();
-  const { named, sizes } = yield* survey(catalog, supposition, pace);
+  const { named, sizes, owned } = yield* survey(catalog, supposition, pace);
   const before = new CatalogCopy(catalog, self).hold(named);
   const after = new CatalogCopy(catalog, self).hold(named);
   const supposed = suppose(after, policy, supposition);
@@ -180,8 +180,8 @@ export function* whatIf(
       yield* pace.did(effortOf(group));
     }
     const sides = {
-      before: { view: before, policy, flow: past },
-      after: { view: after, policy: supposed.value, flow: future },
+      before: { view: before, policy, flow: past, owned },
+      after: { view: after, policy: supposed.value, flow: future, owned },
     };
     loads.push(loadsOf(groups, past, future));
     warnings.push(warningsOf(groups, sides));
