@@ -46,7 +46,7 @@ export interface Edit {
 
 export interface Judgement {
   readonly risks: Risk[];
-  /** The same for the working services that no site uses. They have no hosts, and are reported, but never refused. */
+  /** The risks of working services that no site uses. They have no hosts, and never cause a refusal. */
   readonly otherRisks: Risk[];
   readonly revived: Revived[];
   readonly droppedHosts: string[];

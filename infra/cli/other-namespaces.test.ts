@@ -20,7 +20,7 @@ async function explanationOf(line: string, namespaces: readonly string[]): Promi
   const holders = namespaces.map((namespace) => ({ namespace }));
   edge.says = ({ url }) => {
     if (url === "/api/services/pay") return [200, { offered_by: holders }];
-    if (url === "/api/sites") return [200, { sites: [], services: holders }];
+    if (url === "/api/sites?clusters=count") return [200, { sites: [], services: holders }];
     return [404, { status: 404, code: "service_unknown", detail: "There is none." }];
   };
   const args = line.split(" ");

@@ -1,13 +1,13 @@
 /** Names the namespaces that have what a command has not found in its own. */
 import type { Command } from "commander";
 import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
-import { callOk, problemIn, segment, type Target } from "../base/api.ts";
+import { problemIn, segment, type Target } from "../base/api.ts";
 import { messageOf } from "../base/errors.ts";
+import { lookUp } from "./commands/look-up.ts";
 import { progress } from "./output.ts";
 import { firstOf } from "./table.ts";
 import { lastTarget } from "./target.ts";
 
-const BRIEFLY = { timeoutMs: 3_000 };
 const MOST_NAMED = 5;
 
 /** For the failure of a command that works in one namespace. */
@@ -37,11 +37,11 @@ export async function nameOtherNamespaces(target: Target, own: string, service?:
 async function namespacesWith(target: Target, name: string | undefined): Promise<string[]> {
   let holders: readonly { readonly namespace: string }[];
   if (name === undefined) {
-    const { sites, services } = await callOk(target, ({ api }) => api.sites.$get({ query: {} }), BRIEFLY);
-    holders = [...sites, ...services];
+    const list = await lookUp(target, ({ api }) => api.sites.$get({ query: { clusters: "count" } }));
+    holders = list ? [...list.sites, ...list.services] : [];
   } else {
     const param = { name: segment(name.trim()) };
-    holders = (await callOk(target, ({ api }) => api.services[":name"].$get({ param }), BRIEFLY)).offered_by;
+    holders = (await lookUp(target, ({ api }) => api.services[":name"].$get({ param })))?.offered_by ?? [];
   }
   return [...new Set(holders.map(({ namespace }) => namespace))].sort();
 }

@@ -86,7 +86,6 @@ export class Checker {
   secondOpinion: SecondOpinion | null = null;
   /** When the latest check that got no response began. */
   unansweredAt: Millis = Number.NEGATIVE_INFINITY;
-
   /** When the last check began that has a result. */
   checkedAt: Millis = Number.NEGATIVE_INFINITY;
   running: RunningCheck | null = null;
@@ -196,7 +195,6 @@ export class Checker {
     const before = results.ownVerdict;
     results.checked(outcome, timeoutMs, excused);
     this.checkedAt = check.startedAt;
-
     if (results.lastCheckFailed) {
       this.secondOpinion ??= new SecondOpinion(before, now);
       this.secondOpinion.failed(now);

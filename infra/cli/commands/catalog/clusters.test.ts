@@ -20,16 +20,19 @@ test("a misspelled id removes nothing, and the error names the similar one", asy
 });
 
 test.each([
-  ["has passed its check", {}, null, true],
-  ["has not passed its last check", {}, "an endpoint fails its check", false],
-  ["has lost only one endpoint", { failing_endpoints: [{}] }, "an endpoint fails its check", true],
-  ["is unverified", { vouched: false }, null, false],
-])("the guard of remove judges another passing copy that %s", async (_, fields, fault, passes) => {
+  ["has passed its check", {}, { fault: null }, true],
+  ["has failed its last check", {}, { fault: "fails", failed_check: {} }, false],
+  ["is new, and has no result yet", { age_ms: 0 }, { fault: "fails" }, false],
+  ["has no result since its hub restarted", {}, { fault: "fails" }, true],
+  ["has lost only one endpoint", { failing_endpoints: [{}] }, { fault: "fails", failed_check: {} }, true],
+  ["is unverified", { vouched: false }, { fault: null }, false],
+])("the guard of remove judges another passing copy that %s", async (_, fields, readiness, passes) => {
   const services = [{ name: "web", healthy: true }];
   const own = { cluster_id: "a", namespace: "default", state: "passing", services, endpoints: [{ url: "http://a" }] };
-  const other = { ...own, cluster_id: "b", hub_id: "eu", health_check: {}, ...fields };
+  const times = { state_since_at: "2027-05-01T12:00Z", updated_at: "2027-05-01T12:00Z", age_ms: 3_600_000 };
+  const other = { ...own, ...times, cluster_id: "b", hub_id: "eu", health_check: {}, ...fields };
   edge.says = ({ url }) => {
-    if (url.startsWith("/hubs/eu/api/traffic/use?cluster=b")) return [200, { views: [{ readiness: { fault } }] }];
+    if (url.startsWith("/hubs/eu/api/traffic/use?cluster=b")) return [200, { views: [{ readiness }] }];
     const clusters = url.includes("state=passing") ? [own, other] : [];
     return [200, url === "/api/clusters/a" ? own : { clusters, next_cursor: null }];
   };

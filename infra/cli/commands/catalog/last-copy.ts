@@ -1,7 +1,7 @@
 /** Reads the records from which lib/last-copy.ts finds the services without a healthy cluster. */
 import type { Cluster } from "../../../../client/answers.ts";
 import { type NamedService, serviceName } from "../../../../hub-core/base/service-name.ts";
-import type { Readiness } from "../../../../hub-core/catalog/registry/index.ts";
+import type { UseView } from "../../../../hub-core/services/traffic/answers.ts";
 import * as rule from "../../../../lib/last-copy.ts";
 import type { Target } from "../../../base/api.ts";
 import { progress } from "../../output.ts";
@@ -10,6 +10,7 @@ import { lookUp } from "../look-up.ts";
 const PAGE = "20";
 const MOST_SERVICES = 20;
 const MOST_ASKED = 3;
+const NEW_FOR_MS = 60_000;
 
 /** A new cluster is passing until several checks have failed, so the hubs of a few other clusters are asked too. */
 export async function lastCopyLosses(target: Target, cluster: rule.Offering): Promise<string[]> {
@@ -27,17 +28,18 @@ export async function lastCopyLosses(target: Target, cluster: rule.Offering): Pr
   return losses;
 }
 
-/** A cluster with `failing_endpoints` has other endpoints that work. */
-async function isUnready(
-  target: Target,
-  { cluster_id, hub_id, health_check, failing_endpoints = [] }: Cluster,
-): Promise<boolean> {
+async function isUnready(target: Target, cluster: Cluster): Promise<boolean> {
+  const { cluster_id, hub_id, health_check, failing_endpoints = [], state_since_at, updated_at, age_ms } = cluster;
+  // The other endpoints of such a cluster work.
   if (!health_check || failing_endpoints.length > 0) return false;
-  return Boolean((await readinessOf(target, hub_id, cluster_id))?.fault);
+  const readiness = await readinessOf(target, hub_id, cluster_id);
+  // A hub that has restarted has no result for any cluster, so a missing one counts only against a new cluster.
+  const isNew = Date.parse(updated_at) + age_ms - Date.parse(state_since_at) < NEW_FOR_MS;
+  return Boolean(readiness?.failed_check ?? (isNew && readiness?.fault));
 }
 
 /** The latest checks of a cluster, which only its own hub knows. */
-export async function readinessOf(target: Target, hub: string, id: string): Promise<Readiness | undefined> {
+export async function readinessOf(target: Target, hub: string, id: string): Promise<UseView["readiness"]> {
   const query = { cluster: id, hubs: "own" } as const;
   const use = await lookUp(target, ({ api }) => api.traffic.use.$get({ query }), hub);
   return use?.views.find((view) => view.readiness)?.readiness;

@@ -69,7 +69,7 @@ async function hubPlaces(target: Target): Promise<Cluster["coordinates"][] | und
   return status?.hubs.map(({ coordinates }) => coordinates);
 }
 
-/** A hub checks only what is registered, so this machine tries the new address of a service's last healthy cluster. */
+/** Tries the new address of a service's last healthy cluster from this machine, because a hub checks only what is registered. */
 async function brokenMove(target: Target, before: Cluster, after: Registration): Promise<string[]> {
   const { state, cluster_id: id } = before;
   const [old, next] = [triedUrls(before), triedUrls(after)];

@@ -1,7 +1,6 @@
 /** `mpreg services`: what the clusters offer. */
 import type { Command } from "commander";
 import type { Cluster, ServiceDetail, ServicePage } from "../../../../client/answers.ts";
-import type { RegistryAnswers } from "../../../../hub-core/catalog/registry/index.ts";
 import type { Target } from "../../../base/api.ts";
 import { allClusters, allServices, recordOf, warnIfPartial } from "../../catalog.ts";
 import { print } from "../../output.ts";
@@ -17,7 +16,9 @@ type Totals = Omit<ServiceDetail["by_region"][number], "region">;
 /** A service at one cluster. */
 type Offer = Omit<Cluster["services"][number], "name">;
 /** Some clusters of a service in one namespace. */
-type Share = NonNullable<RegistryAnswers["cluster-list"]["totals"]>["services"][number];
+interface Share extends Pick<Service, "name" | "clusters" | "healthy"> {
+  readonly namespace: string;
+}
 
 const USAGE_COLUMNS: readonly Column<Usage>[] = [
   { title: "capacity", value: ({ capacity }) => capacity ?? "no limit", align: "right" },

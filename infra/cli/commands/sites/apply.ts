@@ -200,7 +200,7 @@ function once(preview: Preview): Preview {
   return () => (answer ??= withProgress(() => "waiting for the hubs", preview()));
 }
 
-/** A question would mislead if the edge then refuses the change whatever the answer is. */
+/** Skips the guard for a change that the edge will refuse, because a question would then mislead. */
 async function guardUnlessRefused(
   target: Target,
   preview: Preview,
@@ -314,6 +314,7 @@ async function refuseRemovals(preview: Preview): Promise<void> {
 /** A second file in the folder is usually meant as an addition, but an apply replaces the whole namespace. */
 async function refuseSecondFile(file: string, preview: Preview): Promise<void> {
   const main = projectSites();
+  // In a subfolder, 0.5.0 did not refuse, so only the guard applies there.
   if (main !== SITES_FILE || resolve(file) === resolve(main)) return;
   // The main file is not parsed, because this run may lack its variables.
   const words = (await readText(main)).toLowerCase().split(/[^\w.*-]+/);
