@@ -46,6 +46,11 @@ test("undrain ends the drain of a cluster whose instance has left", async () => 
   expect(edge.asked.at(-1)).toMatchObject({ method: "POST", url: "/api/clusters/a/undrain" });
 });
 
+test("undrain says that it does not end a maintenance window", async () => {
+  edge.says = () => [200, { cluster_id: "a", vouched: true, state: "maintenance" }];
+  expect((await runGuarded(edge, "clusters", "undrain", "a")).messages).toContain("clusters maintenance a --end");
+});
+
 test("check fails when it makes the cluster critical", async () => {
   const state = (): string => (edge.asked.some(({ url }) => url.endsWith("/check")) ? "critical" : "passing");
   edge.says = () => [200, { cluster_id: "a", vouched: true, state: state() }];

@@ -154,8 +154,15 @@ const timeoutOf = ({ timeout }: WaitOptions): number =>
 async function undrain(id: string, options: WaitOptions): Promise<void> {
   const write: Write = (cluster, input) => cluster.undrain.$post(input);
   if (await changesWhileAbsent(id, options, write)) return;
-  if (!options.wait) return change(id, options, write);
-  const { target, cluster } = await find(id, options);
+  const { target, cluster, input } = await find(id, options);
+  if (!options.wait) {
+    const changed = await callOk(target, ({ api }) => write(api.clusters[":id"], input));
+    if (changed.state === "maintenance")
+      progress(
+        `warning: ${changed.cluster_id} stays out of service. To end its window, run mpreg clusters maintenance ${changed.cluster_id} --end`,
+      );
+    return print(options.json, changed, () => clusterSummary(changed));
+  }
   const undrained = await undrainAndWait(target, cluster, timeoutOf(options));
   print(options.json, undrained, () => `${cluster.cluster_id} is in service again`);
 }

@@ -14,7 +14,7 @@ import { someOf } from "../../table.ts";
 import { LOOK_UP_WITHIN_MS } from "../look-up.ts";
 
 /** The key that readers get. The API's description leaves out its lease. */
-export type PresentKey = Key & { readonly lease?: string | null };
+type PresentKey = Key & { readonly lease?: string | null };
 
 interface KeyChange extends Consent {
   readonly lease?: string | undefined;
