@@ -197,3 +197,11 @@ test("a binding whose federation is not running says how to run it", async () =>
   const response = await mpreg.fetch("shop", new Request("https://shop.test/"));
   expect([response.status, await response.text()]).toEqual([503, advice]);
 });
+
+test("a request in place of the service's name, and a binding in place of the options, are named", async () => {
+  const { sent, mpreg } = edgesThat();
+  await expect(mpreg.fetch(order() as never, "checkout")).rejects.toThrow("first argument");
+  expect(sent).toEqual([]);
+  const binding = new Proxy({}, { get: () => () => {}, has: () => true });
+  expect(() => connect(binding as never)).toThrow("connect({ binding: env.MPREG })");
+});

@@ -30,6 +30,7 @@ const MAX_REDIRECTS = 20;
 export function serviceFetch(edges: Failover): ServiceMethods["fetch"] {
   const send: ServiceMethods["fetch"] = async (service, target, init) => {
     const given = init ?? {};
+    if (isRequest(service as never)) throw new TypeError("the first argument of fetch must be a service's name");
     if (typeof target === "string")
       return isRequest(given)
         ? forward(edges, proxyPath(service, target), given, new Headers(given.headers), given.redirect)

@@ -24,6 +24,9 @@ export type Client = Methods;
  * @example const mpreg = connect({ binding: env.MPREG });
  */
 export function connect(options: ConnectOptions): Client {
+  // A binding has a method of any name.
+  if ("edges" in options && typeof options.edges === "function")
+    throw new TypeError("write connect({ binding: env.MPREG })");
   if ("localRouting" in options && options.localRouting) throw needsProcess("localRouting");
   const methods = methodsOf(new Failover(options, edgesOf(options)), options);
   // The types lack these methods. A program in JavaScript learns what to use instead.

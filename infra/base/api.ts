@@ -72,6 +72,10 @@ export async function call<R>(
   })) as Response;
   const { ok, status } = response;
   const text = await response.text();
+  if (isForwarded(requestLine, response, text))
+    throw new CommandError(
+      `${target.url} is your Worker or a site, which forwards to your application, and not an edge of MPREG. Leave out --url, or give --url wrangler for the federation of wrangler dev`,
+    );
   try {
     const body = (text === "" ? null : parseExactly(text)) as BodyOf<R>;
     return ok ? { ok, status, body } : { ok, status, body, target };
@@ -82,6 +86,14 @@ export async function call<R>(
     const advice = hint === null ? ": is that an edge?" : `. ${hint}`;
     throw new CommandError(`${requestLine} answered ${status} with something that is not JSON${advice}`);
   }
+}
+
+/** The proxy names the cluster that has answered. It also refuses an unknown service on paths that ask for none. */
+function isForwarded(requestLine: string, { status, headers }: Response, text: string): boolean {
+  const namesNoService = /\/api\/(clusters(\?|$)|state|registry)/.test(requestLine);
+  return (
+    headers.has("x-mpreg-cluster") || (status === 404 && namesNoService && text.includes('"code":"service_unknown"'))
+  );
 }
 
 /** Makes an API call and returns the response body. Throws `CommandError` for an error response. */
@@ -116,6 +128,10 @@ function silent({ url }: Target, { cause }: UnreachableError): CommandError {
   if (url.startsWith("http:") && fetchFault(cause) === "not_http")
     return new CommandError(
       `${url} does not answer in plain HTTP. If it serves TLS, use ${url.replace("http:", "https:")}`,
+    );
+  if (fetchFault(cause) === "tls_missing")
+    return new CommandError(
+      `${url} does not speak TLS. If it serves plain HTTP, use ${url.replace("https:", "http:")}`,
     );
   return new CommandError(
     `${url} does not answer (${reasonOf(cause)}): check with npx --no-install mpreg network-test --target ${url}`,

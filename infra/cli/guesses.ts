@@ -39,6 +39,7 @@ const ADD_COPY = "To add a copy of a service, run mpreg register.";
 const REMOVE_COPY = "To remove a copy of a service, run mpreg clusters remove ID.";
 const LISTS = "mpreg clusters lists the copies of your services, and mpreg state list the keys.";
 const HEALTH = "mpreg status shows the health of everything, and mpreg clusters that of each copy.";
+const EXPIRY = "A key ends with its lease. Get one with mpreg leases grant, and give its id to --lease.";
 const FLAG =
   "A flag is a key. Set it with mpreg state put NAMESPACE/flags/NAME true, and read it with mpreg state get.";
 
@@ -114,9 +115,21 @@ export const ARGUMENT_FLAGS: Readonly<Record<string, readonly string[]>> = {
   address: ["--port", "-p", "--endpoint"],
 };
 
+/** The answers to a name behind a command that always concerns the whole federation. */
+export const MISSING_ARGUMENTS: Readonly<Record<string, string>> = {
+  "mpreg status":
+    "It shows the whole federation. For one part, run mpreg services show NAME or mpreg clusters show ID.",
+  "mpreg stop":
+    "It stops the whole federation on this machine. To take a copy out of service, run mpreg clusters drain ID.",
+  "mpreg start":
+    "It starts a whole federation, whose file follows --topology. To put a copy back into service, run mpreg clusters undrain ID.",
+};
+
 /** The answers to guessed flags that have no counterpart, by command and flag. */
 export const MISSING_FLAGS: Readonly<Record<string, string>> = {
   "state --namespace": "A key begins with its namespace, as in shop/flags/closed.",
+  "state --ttl": EXPIRY,
+  "state --expires": EXPIRY,
   "lock --namespace": "A lock's name begins with its namespace, as in shop/locks/migration.",
   "apply --namespace": "The key namespace in the file names the namespace.",
   "clusters --namespace": "A cluster's id is unique among all namespaces, so leave the flag out.",

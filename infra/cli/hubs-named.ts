@@ -2,7 +2,8 @@
 
 import type { ListedHub } from "../../client/answers.ts";
 import { callOk, type Target } from "../base/api.ts";
-import { usageError } from "../base/errors.ts";
+import { CommandError, EXIT, usageError } from "../base/errors.ts";
+import { namesOf } from "./catalog.ts";
 import { knownName, suggestion } from "./parse-name.ts";
 import { mpregLine } from "./shell.ts";
 
@@ -35,6 +36,24 @@ export async function hubsNamed(
   }
   const rank = ["local", "regional", "global"];
   return here.sort((a, b) => rank.indexOf(a.tier) - rank.indexOf(b.tier) || a.hub_id.localeCompare(b.hub_id));
+}
+
+/** Like `hubsNamed`, but the name of a cluster leads to the command for clusters. */
+export async function hubsOrAdvice(
+  verb: string,
+  instead: (cluster: string) => string,
+  ...asked: Parameters<typeof hubsNamed>
+): Promise<NamedHub[]> {
+  const [target, name, stateDir] = asked;
+  try {
+    return await hubsNamed(...asked);
+  } catch (error) {
+    if (!(error instanceof CommandError) || error.exitCode !== EXIT.usage) throw error;
+    const cluster = knownName(name, await namesOf(target, "cluster").catch(() => []));
+    if (cluster === undefined) throw error;
+    const line = mpregLine(instead(cluster), stateDir);
+    throw usageError(`${cluster} is a cluster, and ${verb} takes a hub or a region. Run ${line}`);
+  }
 }
 
 /** Resolves a region id in any letter case. An unknown id is returned unchanged, for the edge to reject. */

@@ -166,6 +166,39 @@ test("a Worker's folder beside the federation's is told where the project is", (
   expect(nearbyProjectAdvice()).toContain("the project in ../shop");
 });
 
+test("a folder above several projects is told of each", () => {
+  write({ "blog/mpreg-federation.yaml": PLAIN });
+  process.chdir(top);
+  expect(nearbyProjectAdvice()).toContain("the project in blog or shop");
+});
+
+test("without a planet, commands name wrangler dev, and stop names the deployment that still runs", async () => {
+  write({ "shop/mpreg-federation.yaml": PLAIN.replace(/^.*workers_subdomain.*$/m, "") });
+  await expect(run("chaos kill eu-west")).rejects.not.toThrow("--url wrangler");
+  await expect(run("clusters")).rejects.toThrow("add --url wrangler");
+  await run("stop");
+  expect(errors).toBe("");
+  write({ "shop/mpreg-federation.yaml": "federation: { workers_subdomain: acme }" });
+  await run("stop");
+  expect(errors).toContain("until mpreg destroy");
+});
+
+test("a refused --url names the planet for which the command could sign a token", async () => {
+  const planet = { url: "http://127.0.0.1:2", regions: [], supervisor: {}, wan: {} };
+  write({ "shop/.mpreg/federation.json": JSON.stringify(planet) });
+  edge.says = () => [401, { code: "unauthenticated" }];
+  await edge.run("clusters");
+  const url = `http://${edge.asked[0]?.headers.host}`;
+  await expect(run(`clusters --url ${url}`)).rejects.toThrow(`its own token for the planet at ${planet.url}`);
+});
+
+test("a key with other separators is pointed to the key of the folder's namespace", async () => {
+  edge.says = () => [200, { keys: [], key: "shop.flags.closed", value: true }];
+  await openProject(["state"]);
+  await edge.run("state", "put", "shop.flags.closed", "true");
+  expect(errors).toContain("Did you mean shop/flags/closed?");
+});
+
 test("init in a subfolder asks before it hides the project", async () => {
   vi.stubEnv("MPREG_CONFIRM", "1");
   await expect(run("init --federation")).rejects.toThrow("run the command in ../..");

@@ -46,6 +46,8 @@ export function durationMs(text: string, flag: string, rule: DurationRule): numb
     const [meant, otherMs] = unit === "s" ? [`${typed}ms`, ms / SECOND_MS] : [`${typed}s`, ms * SECOND_MS];
     throw usageError(`${reading}. Expected a time with its unit${range}${fits(otherMs) ? `, such as ${meant}` : ""}`);
   }
+  if (/^[\d.,]+ ?(y|yrs?|years?|mo|months?)$/.test(typed))
+    throw usageError(`${flag} ${text}: months and years differ in length. Expected days, as in 30d${range}`);
   const examples = ["90s", "5m", "12h"].filter((example) => fits(sumOf(example) ?? 0));
   const listed = examples.join(", ").replace(/, (?=\w+$)/, " or ") || spoken(mostMs);
   throw usageError(`${flag} ${text}: expected a number and its unit, as in ${listed}${range}`);

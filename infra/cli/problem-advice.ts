@@ -53,10 +53,21 @@ export function withAdvice(error: unknown, command: Command): unknown {
 function adviceFor(code: string, message: string, command: Command): string[] {
   // `problemError` has added advice that depends on where the token came from.
   if (code === "unauthenticated" || code === "forbidden") return [];
-  if (code === "invalid_request") return [`(see mpreg ${wordsOf(command).join(" ")} --help)`];
+  if (code === "invalid_request")
+    return [...qualifiedServiceAdvice(command), `(see mpreg ${wordsOf(command).join(" ")} --help)`];
   return remedyOf(code, message)
     .filter((sentence) => suits(sentence, command))
     .map((sentence) => forPasting(sentence, command));
+}
+
+/** Warnings print a service as `shop/checkout`, but commands take the two names separately. */
+function qualifiedServiceAdvice(command: Command): string[] {
+  const isArgument = command.registeredArguments[0]?.name() === "service";
+  const typed = isArgument ? command.args[0] : command.opts<{ readonly service?: unknown }>().service;
+  const [, namespace, service] = /^([\w.-]+)\/([\w.@:-]+)$/.exec(String(typed)) ?? [];
+  if (service === undefined) return [];
+  const flag = command.options.some(({ long }) => long === "--namespace") ? ` --namespace ${namespace}` : "";
+  return [`A service's name does not include its namespace. Write ${isArgument ? "" : "--service "}${service}${flag}`];
 }
 
 /** Undefined if the user has given no flag for the invalid field, which may come from a file. */

@@ -17,6 +17,7 @@ export const SITES_FILE = "sites.yaml";
 export { SECRETS_FILE };
 
 const PROJECT_FILES = [FEDERATION_FILE, ROSTER_FILE];
+const MOST_NAMED = 3;
 /** Commands have run in a folder with one of these, so it keeps its own state and keys. */
 const OWN_FILES = [DEFAULT_STATE_DIR, SECRETS_FILE, "wrangler.federation.json"];
 
@@ -34,14 +35,13 @@ export function projectAbove(): string | undefined {
 export function nearbyProjectAdvice(): string {
   if (projectFederation() || hasServers()) return "";
   // A Worker and its federation may have separate folders.
-  const beside = [".", ".."].flatMap((above) => entriesOf(above).map(({ name }) => join(above, name)));
-  const found = [nearestFolderWith(PROJECT_FILES) ?? "..", ...beside].filter((folder) =>
-    PROJECT_FILES.some((name) => existsSync(join(folder, name))),
-  );
-  const [folder] = found;
-  return folder === undefined || found.length > 1
-    ? ""
-    : `\nIf you mean the project in ${quoted(folder)}, run the command there`;
+  const inside = (above: string): string[] => entriesOf(above).map(({ name }) => join(above, name));
+  const isProject = (folder: string): boolean => PROJECT_FILES.some((name) => existsSync(join(folder, name)));
+  const nearest = [[nearestFolderWith(PROJECT_FILES) ?? "..", ...inside(".")], inside("..")]
+    .map((folders) => folders.filter(isProject))
+    .find((folders) => folders.length > 0);
+  if (nearest === undefined || nearest.length > MOST_NAMED) return "";
+  return `\nIf you mean the project in ${nearest.map((folder) => quoted(folder)).join(" or ")}, run the command there`;
 }
 
 export function defaultStateDir(): string {

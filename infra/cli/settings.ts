@@ -68,6 +68,8 @@ export function selected(settings: readonly Setting[], typed: string): Setting[]
 export function changeableName(typed: string): string {
   const name = CHANGEABLE.find((each) => unified(each) === unified(typed));
   if (name !== undefined) return name;
+  if (typed.includes("/"))
+    throw usageError(`${typed} looks like a key, not a setting. To write it, run mpreg state put`);
   const head = `${typed} is not a setting that can change while hubs run${suggestion(typed, CHANGEABLE)}. These can:`;
   throw usageError([head, ...CHANGEABLE].join("\n  "));
 }

@@ -9,7 +9,7 @@ import { CommandError, usageError } from "../base/errors.ts";
 import { INSTALLED_FILE } from "../base/layout.ts";
 import type { Access } from "../base/rollout/hub-duties.ts";
 import type { Role } from "../base/runtime/tokens.ts";
-import { type FederationState, readFederationState } from "../local/federation-state.ts";
+import { type FederationState, readFederationState, readIntactState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
 import { regionNamed } from "./parse-name.ts";
 import {
@@ -34,6 +34,7 @@ export interface TargetOptions {
 
 /** The value of `--url` for the federation that `wrangler dev` runs. No address can be a single word like this. */
 const WRANGLER_DEV = "wrangler";
+const IN_WRANGLER_DEV = `\nFor the federation of wrangler dev, add --url ${WRANGLER_DEV}`;
 /** These commands open connections of their own, or give the URL to a browser. */
 const NEED_PORT = /(agent|console|expose|verify)$/;
 const LACKS_PORT =
@@ -122,14 +123,14 @@ async function findTarget(options: TargetOptions, role: Role): Promise<Target> {
       (given === null && (await deployedTarget(options, role).catch(tolerateAbove))) || {
         url,
         token: given,
-        tokenAdvice: foreignUrlAdvice,
+        tokenAdvice: foreignUrlAdvice((await readIntactState(options.stateDir))?.url),
       }
     );
   const node = await nodeTarget(options, role);
   if (node) return node;
   const deployed = (await readFederationState(options.stateDir)) ? null : await deployedTarget(options, role);
   if (deployed) return deployed;
-  const state = await localPlanet(options.stateDir);
+  const state = await localPlanet(options.stateDir, projectFederation() ? IN_WRANGLER_DEV : "");
   const token = options.token ?? (await planetToken(options.stateDir, state, role));
   if (options.region === undefined) return { url: state.url, token, edges: state.regions.map(({ url }) => url) };
   return { url: regionOf(state, options.region).url, token };
@@ -173,7 +174,7 @@ export function regionOf(state: FederationState, id: string): FederationState["r
   return state.regions.find(({ region }) => region === name) as FederationState["regions"][number];
 }
 
-export async function localPlanet(stateDir: string): Promise<FederationState> {
+export async function localPlanet(stateDir: string, advice = ""): Promise<FederationState> {
   const state = await readFederationState(stateDir);
   if (state) return state;
   if (existsSync(INSTALLED_FILE))
@@ -181,6 +182,6 @@ export async function localPlanet(stateDir: string): Promise<FederationState> {
   await refuseClone();
   const other = projectFederation() ? "deploy with npx --no-install mpreg deploy" : "name an edge with --url";
   throw new CommandError(
-    `no planet runs here (${stateDir}/federation.json is not there): start one with npx --no-install mpreg start, or ${other}${nearbyProjectAdvice()}`,
+    `no planet runs here (${stateDir}/federation.json is not there): start one with npx --no-install mpreg start, or ${other}${advice}${nearbyProjectAdvice()}`,
   );
 }

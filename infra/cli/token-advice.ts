@@ -21,11 +21,12 @@ export function givenTokenAdvice(origin: "--token" | "MPREG_TOKEN", role: Role, 
   ];
 }
 
-/** The command signs no token for a URL that its folder does not name. */
-export function foreignUrlAdvice(roleFlags?: string): string[] {
+/** The command signs no token for a URL that its folder does not name. `planet` is the URL of the local planet. */
+export function foreignUrlAdvice(planet: string | undefined): Advice {
   const file = projectFederation();
   const reason = file && `${file} has no region with this URL, so the command has signed no token for it`;
-  return [...(reason ? [reason] : []), ...passToken(roleFlags)];
+  const local = planet && `without --url and MPREG_URL, the command signs its own token for the planet at ${planet}`;
+  return (roleFlags) => [...[local ?? reason].filter((line) => line !== undefined), ...passToken(roleFlags)];
 }
 
 /** `userKey` names the variable that has the project's signing key. */

@@ -62,6 +62,13 @@ test.each([
   ["clusters show", "Example: mpreg clusters show checkout-dublin"],
   ["state get a --namespace shop", "A key begins with its namespace"],
   ["route checkout", "Example: mpreg route --service checkout"],
+  ["init --worker shop", "Example: mpreg init --worker --namespace shop"],
+  ["init --namespace my shop", "quotes"],
+  ["status checkout", "mpreg services show NAME"],
+  ["stop checkout-1", "mpreg clusters drain ID"],
+  ["status --local", "--url wrangler"],
+  ["deploy --env staging", "no environments"],
+  ["state put a b --ttl 60", "--lease"],
   ["--token a status", "after the command"],
 ])("mpreg %s is answered with %s", async (line, advice) => {
   expect(await refusalOf(line)).toContain(advice);
@@ -80,6 +87,7 @@ test.each([
   "config uset a",
   "services promote a b --wait",
   "status --no-all",
+  "status --ttl",
 ])("mpreg %s gets no suggestion, because it could be the opposite", async (line) => {
   expect(await refusalOf(line)).not.toContain("Did you mean");
 });

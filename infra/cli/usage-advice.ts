@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { editDistance, nearestOf } from "../../hub-core/base/config/edit-distance.ts";
 import { characterName } from "../../hub-core/base/input/typed-value.ts";
-import { ARGUMENT_FLAGS, MISSING_FLAGS, POINTERS, SAME_FLAGS, SAME_SUBCOMMANDS } from "./guesses.ts";
+import { ARGUMENT_FLAGS, MISSING_ARGUMENTS, MISSING_FLAGS, POINTERS, SAME_FLAGS, SAME_SUBCOMMANDS } from "./guesses.ts";
 import { examplesOf, pathOf, subcommandsOf } from "./help.ts";
 
 type Line = string | undefined;
@@ -33,7 +33,11 @@ function adviceLines(message: string, command: Command, args: readonly string[])
   if (/missing required argument|required option/.test(message)) return [exampleOf(command)];
   if (!message.includes("too many arguments")) return [];
   if (command.registeredArguments.length > 0) return ["(Text with spaces stands in quotes)", exampleOf(command)];
-  if (args[1] !== first) return ["(Text with spaces stands in quotes)"];
+  // A word behind a flag's value is probably the rest of that value.
+  const followsValue = args[1] !== first && !args[args.indexOf(first) - 1]?.startsWith("-");
+  if (followsValue) return ["(Text with spaces stands in quotes)"];
+  const instead = MISSING_ARGUMENTS[pathOf(command)];
+  if (instead) return [instead];
   return [
     pointerIn(command, first) ?? `${pathOf(command)} takes only flags, and ${first} follows none.`,
     exampleOf(command),
@@ -84,6 +88,14 @@ function flagAdvice(command: Command, typed: string): Line[] {
     return ["(Write -- before the command, so that its flags are not taken for those of mpreg)"];
   if (names.some((name) => [`--${name}`, "--id", "--name", ...(ARGUMENT_FLAGS[name] ?? [])].includes(flag)))
     return ["Give this value without a flag.", exampleOf(command)];
+  if (/^--(local|remote|dev)$/.test(flag) && flags.includes("--url"))
+    return [
+      "Commands address the federation of mpreg start while it runs, and otherwise the deployment. For that of wrangler dev, give --url wrangler.",
+    ];
+  if (/^(--env|--environment|-e)$/.test(flag))
+    return [
+      "MPREG has no environments. A folder has one federation, in which staging can have a namespace of its own.",
+    ];
   const group = SAME_FLAGS.find((each) => each.includes(flag) && each.some((same) => flags.includes(same)));
   if (group) return [didYouMean(group.filter((each) => flags.includes(each)))];
   if (isNamespace) return [`${path} is not limited to a namespace, so leave the flag out.`];
@@ -109,7 +121,9 @@ function nearestWords(typed: string, known: readonly string[]): string[] {
   return known.filter((word) => {
     const opposites = [...NEGATIONS.map((prefix) => prefix + word), word.replace(/^(un|no-|de(?=register))/, "")];
     const isClear = opposites.every((opposite) => opposite === word || distance(opposite) > least);
-    return distance(word) === least && isClear && nearestOf(typed, [word]) !== undefined;
+    // With two other letters out of three, as in --ttl and --url, it is another word.
+    const isSimilar = least <= Math.max(typed.length, word.length) / 2;
+    return distance(word) === least && isClear && isSimilar && nearestOf(typed, [word]) !== undefined;
   });
 }
 

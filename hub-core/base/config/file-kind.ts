@@ -13,7 +13,7 @@ const OWN: Readonly<Record<FileKind, readonly string[]>> = {
 const KINDS = Object.keys(OWN) as FileKind[];
 const USED_BY: Readonly<Record<FileKind, string>> = {
   node: "mpreg start-node --config takes node files",
-  federation: "mpreg start --topology takes federation files",
+  federation: "mpreg deploy and mpreg start --topology take federation files",
   cluster: "mpreg agent --config takes cluster files",
   sites: "mpreg apply takes sites files",
 };

@@ -186,7 +186,13 @@ async function guardTakeover(
   if (!before || before.declared || !isInUse(before)) return;
   const services = abandonedServices(before, registration);
   const losses = await lastCopyLosses(target, { ...before, services });
-  if (losses.length === 0) return;
+  if (losses.length === 0) {
+    // Only a cluster with a ttl may have had an agent before.
+    const later = before.ttl_ms ? [] : await lastCopyLosses(target, before);
+    const change = `${clusterId} has had no agent so far, and from now on leaves when this agent stops`;
+    if (later.length > 0) progress(`warning: ${change}. Then ${later.join(", and ")}`);
+    return;
+  }
   const cause = `${clusterId} exists in the namespace ${before.namespace}, and this agent would replace it`;
   await guard([cause, ...losses], consent, "Keep that cluster's namespace and services, or choose another id");
 }

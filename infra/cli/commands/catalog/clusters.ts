@@ -10,7 +10,9 @@ import { allClusters, nameOf, recordOf } from "../../catalog.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
 import { durationMs, FURTHEST_MS, futureTime } from "../../parse-time.ts";
+import { firstOf } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../../target.ts";
+import { lookUp } from "../look-up.ts";
 import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
 import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
@@ -98,6 +100,11 @@ async function list({ region: typedRegion, ...options }: ListOptions): Promise<v
   const service = options.service && (await nameOf(target, "service", options.service, stateDir));
   const clusters = await allClusters(target, { service, region, state, tag, namespace });
   print(options.json, { clusters }, () => (clusters.length === 0 ? "no clusters found" : clusterTable(clusters)));
+  if (clusters.length > 0 || namespace === undefined) return;
+  const page = await lookUp(target, ({ api }) => api.clusters.$get({ query: {} }));
+  const used = [...new Set(page?.clusters.map((cluster) => cluster.namespace))];
+  if (used.length > 0 && !used.includes(namespace) && page?.next_cursor === null)
+    progress(`note: the namespace ${namespace} has no clusters. These have some: ${firstOf(used, 5, "").join(", ")}`);
 }
 
 async function show(id: string, options: TargetOptions): Promise<void> {

@@ -1,4 +1,4 @@
-/** Guards `mpreg register`, which replaces all fields of a cluster whose id exists. */
+/** Guards `mpreg register`. It replaces all fields of a cluster whose id exists, and a wrong endpoint takes visitors. */
 
 import { z } from "zod";
 import type { Cluster } from "../../../../client/answers.ts";
@@ -11,13 +11,17 @@ import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import { abandonedServices, isInUse, type Replacement, replacementLosses } from "../../../../lib/losses.ts";
 import { segment, type Target } from "../../../base/api.ts";
 import { type Consent, guard } from "../../guard.ts";
+import { spoken } from "../../parse-time.ts";
 import { LOOK_UP_WITHIN_MS, lookUp } from "../look-up.ts";
 import { lastCopyLosses } from "./last-copy.ts";
 
 export interface Registration extends Replacement {
   readonly cluster_id: string;
   readonly health_check?: HealthCheck | undefined;
+  readonly ttl_ms?: number | undefined;
 }
+
+const HEALTH_PAGE = /\/(health(?:z|-?check)?|readyz|livez)\/?$/i;
 
 const requiredLists = z.object({
   endpoints: z.array(z.object({ url: z.string() })).min(1),
@@ -39,19 +43,23 @@ export function registeredAs(target: Target, id: string): Promise<Cluster | unde
   return lookUp(target, ({ api }) => api.clusters[":id"].$get({ param }));
 }
 
-export async function guardReplacement(
+export async function guardRegistration(
   target: Target,
-  before: Cluster,
+  before: Cluster | undefined,
   after: Registration,
   consent: Consent,
 ): Promise<void> {
   // The edge refuses to replace a declared cluster.
-  if (before.declared) return;
+  if (before?.declared) return;
+  const wrong = wrongEndpoints(target, before, after);
+  if (!before) return guard(wrong, consent);
   const abandoned = isInUse(before) ? abandonedServices(before, after) : [];
   const losses = await Promise.all([
     replacementLosses(before, after, after.coordinates || after.region ? undefined : await hubPlaces(target)),
     lastCopyLosses(target, { ...before, services: abandoned }),
     brokenMove(target, before, after),
+    missingHeartbeats(target, before, after),
+    wrong,
   ]);
   const advice =
     (after.namespace ?? DEFAULT_NAMESPACE) === before.namespace
@@ -62,6 +70,33 @@ export async function guardReplacement(
     consent,
     losses[0].length > 0 ? `${advice}. To add a copy, choose another --id` : undefined,
   );
+}
+
+/** These addresses pass a check, so nothing else would keep visitors away from them. */
+function wrongEndpoints(target: Target, before: Cluster | undefined, { endpoints, services }: Registration): string[] {
+  const edges = [target.url, ...(target.edges ?? [])].map(comparable);
+  const added = endpoints.filter(({ url }) => !before?.endpoints.some((each) => each.url === url));
+  return added.flatMap(({ url }) => {
+    if (!target.fetch && edges.includes(comparable(url)))
+      return `${url} is the address of MPREG, so visitors of this copy would get 404. The endpoint is your application's address`;
+    const [, page] = HEALTH_PAGE.exec(URL.parse(url)?.pathname ?? "") ?? [];
+    if (page === undefined || services.some(({ name }) => name.includes(page))) return [];
+    return `${url} is a health page, and each visitor's path would be added to it. Leave /${page} out of the endpoint, and give it as the check`;
+  });
+}
+
+function comparable(url: string): string {
+  return url.replace("//localhost", "//127.0.0.1").replace(/\/+$/, "");
+}
+
+async function missingHeartbeats(target: Target, before: Cluster, after: Registration): Promise<string[]> {
+  if (!after.ttl_ms || before.ttl_ms || !isInUse(before)) return [];
+  const losses = await lastCopyLosses(target, before);
+  return losses.length === 0 ? [] : [heartbeatText(after), ...losses];
+}
+
+export function heartbeatText({ cluster_id: id, ttl_ms = 0 }: Registration): string {
+  return `${id} loses its clients after ${spoken(ttl_ms)} without a heartbeat, and this command sends none. mpreg agent does`;
 }
 
 async function hubPlaces(target: Target): Promise<Cluster["coordinates"][] | undefined> {

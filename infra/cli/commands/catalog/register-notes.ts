@@ -1,5 +1,6 @@
 /** Reports the mistakes that `mpreg register` can see only after the hub has accepted a cluster. */
 import type { Cluster } from "../../../../client/answers.ts";
+import { isLoopback } from "../../../../hub-core/base/config/section-contradictions.ts";
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../../../hub-core/base/types.ts";
 import { sleep } from "../../../../lib/waits.ts";
 import type { Target } from "../../../base/api.ts";
@@ -43,7 +44,7 @@ export async function reportFirstCheck(target: Target, hub: string, sending: Sen
   const open = before?.check_failing ? `${id} has not recovered yet` : `no check of ${id} has failed yet`;
   if (failure === undefined) progress(`note: ${open}. Look again with mpreg clusters check ${id}`);
   else if (failure !== null)
-    progress(`warning: ${id} fails its first check: ${visibleLine(failure)}\n${adviceFor(sent)}`);
+    progress(`warning: ${id} fails its first check: ${visibleLine(failure)}\n${adviceFor(target, sent)}`);
 }
 
 async function lastCheck(target: Target, hub: string, { sent, at, before }: Sending): Promise<Failure> {
@@ -58,8 +59,10 @@ async function lastCheck(target: Target, hub: string, { sent, at, before }: Send
   return isNew(cluster) && cluster.reason !== before?.reason ? cluster.reason : undefined;
 }
 
-function adviceFor({ endpoints, health_check: check }: Registration): string {
+function adviceFor(target: Target, { endpoints, health_check: check }: Registration): string {
   const [checked, endpoint] = [URL.parse(check?.url ?? ""), URL.parse(endpoints[0]?.url ?? "")];
+  if (checked && isLoopback(checked.hostname) && new URL(target.url).hostname.endsWith(".workers.dev"))
+    return "  Hubs on Cloudflare cannot reach this machine. Remove this cluster, or give a public address. For the federation of wrangler dev, add --url wrangler";
   const prefix = endpoint?.pathname.replace(/\/$/, "");
   if (!prefix || checked?.origin !== endpoint?.origin || !checked || checked.pathname.startsWith(prefix))
     return "  If the address or the path is wrong, register it again. If the application starts later, nothing is needed";

@@ -83,9 +83,10 @@ test("a path cannot be checked at a cluster without an HTTP endpoint", async () 
 });
 
 test("only a cluster with neither a check nor a ttl gets a warning", async () => {
-  for (const flag of ["--check=/up", "--health-url=/up", "--ttl=30s"])
-    await edge.run(...BARE, flag, "--place", "Nairobi");
+  for (const flag of ["--check=/up", "--health-url=/up"]) await edge.run(...BARE, flag, "--place", "Nairobi");
   expect(remarks).toBe("");
+  await edge.run(...BARE, "--ttl=30s", "--place", "Nairobi");
+  expect(remarks).toMatch(/^note: checkout-dublin loses its clients after 30s without a heartbeat.*\n$/);
   const { out } = await edge.run(...BARE, "--json");
   expect(remarks).toContain("checkout-dublin has neither a check nor a ttl, so nobody will notice its failure");
   expect(JSON.parse(out)).toMatchObject({ cluster_id: "checkout-dublin" });

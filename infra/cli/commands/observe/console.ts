@@ -1,6 +1,7 @@
 /** `mpreg console`: prints or opens a sign-in link for the console. */
 import { spawn } from "node:child_process";
 import { type Command, Option } from "commander";
+import { decodeJwt } from "jose";
 import { CommandError } from "../../../base/errors.ts";
 import { ROLES, type Role } from "../../../base/runtime/tokens.ts";
 import { print, progress } from "../../output.ts";
@@ -21,15 +22,21 @@ export function consoleCommand(command: Command): Command {
         servers && (await (await import("../../../../addons/servers/deploy/reach.ts")).openRelay(url, servers));
       if (relay) progress("The link works while this command runs. Press Ctrl-C to end it.");
       const link = consoleLink(relay ?? url, token);
-      if (token === null)
-        progress(
-          ["warning: this link has no token, so it does not sign you in", ...(tokenAdvice?.(options.role) ?? [])].join(
-            "\n  ",
-          ),
-        );
+      const fault = token === null ? "no token" : hasExpired(token) && "an expired token";
+      const advice = fault ? (tokenAdvice?.(options.role) ?? []) : [];
+      if (fault) progress([`warning: this link has ${fault}, so it does not sign you in`, ...advice].join("\n  "));
       if (options.open) await openInBrowser(link);
       print(options.json, { url: link }, () => link);
     });
+}
+
+function hasExpired(token: string): boolean {
+  try {
+    return (decodeJwt(token).exp ?? Infinity) * 1_000 <= Date.now();
+  } catch {
+    // Only the edge can judge an opaque token.
+    return false;
+  }
 }
 
 /** The token goes in the URL fragment, which browsers never send to a server. */

@@ -5,7 +5,7 @@ import { LOG_LEVELS, type LogLevel, type LogLine } from "../../../../hub-core/ba
 import { callOk, isTransient, problemIn } from "../../../base/api.ts";
 import { CommandError } from "../../../base/errors.ts";
 import { namesOf } from "../../catalog.ts";
-import { hubsNamed } from "../../hubs-named.ts";
+import { hubsOrAdvice } from "../../hubs-named.ts";
 import { printLine, progress } from "../../output.ts";
 import { wholeNumber } from "../../parse-number.ts";
 import { pastTime } from "../../parse-time.ts";
@@ -67,7 +67,9 @@ async function logs(name: string | undefined, options: LogsOptions): Promise<voi
 async function hubsOf(name: string | undefined, options: TargetOptions): Promise<string[]> {
   const target = await resolveTarget(options, "admin");
   if (name === undefined) return namesOf(target, "hub");
-  return (await hubsNamed(target, name, options.stateDir, ANY_STATE)).map(({ hub_id }) => hub_id);
+  const asked = [target, name, options.stateDir, ANY_STATE] as const;
+  const hubs = await hubsOrAdvice("logs", (cluster) => `clusters show ${cluster}`, ...asked);
+  return hubs.map(({ hub_id }) => hub_id);
 }
 
 class LogReader {

@@ -315,7 +315,7 @@ function weakSpotsAt(target: Target, clusters: number): Promise<WeakSpots | null
 
 /** Returns one paragraph, or none. */
 function weakSpotLines(found: WeakSpots | null): string[] {
-  if (!found) return ["weak spots are unknown"];
+  if (!found) return ["weak spots are unknown, because the edge did not answer or this token may not read them"];
   const { weak_spots: spots = [], total, unsimulated } = found;
   const lines = [
     ...spots.slice(0, MOST_SHOWN).map(({ message }) => wrapped(message, "  ")),

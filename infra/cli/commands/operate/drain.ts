@@ -2,10 +2,9 @@
 import type { Command } from "commander";
 import type { Supposition } from "../../../../client/what-if.ts";
 import { call, type Target } from "../../../base/api.ts";
-import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
+import { CommandError, EXIT } from "../../../base/errors.ts";
 import { byTier, type Drain, hasHandedOver, regionDrained, undrain } from "../../../base/rollout/hub-duties.ts";
-import { namesOf } from "../../catalog.ts";
-import { hubsNamed, type NamedHub } from "../../hubs-named.ts";
+import { hubsOrAdvice, type NamedHub } from "../../hubs-named.ts";
 import { endSteps, print, step } from "../../output.ts";
 import { knownName } from "../../parse-name.ts";
 import { durationMs } from "../../parse-time.ts";
@@ -36,7 +35,7 @@ export function undrainCommand(command: Command): Command {
 async function drainAll(name: string, options: DrainOptions): Promise<void> {
   const withinMs = waitOf(options.timeout, "--timeout");
   const target = await resolveTarget(options, options.dryRun ? "viewer" : "admin");
-  const named = await hubsToChange("drain", target, name, options.stateDir);
+  const named = await hubsOrAdvice("drain", (id) => `clusters drain ${id}`, target, name, options.stateDir);
   const hubs = named.map(({ hub_id, tier }) => ({ id: hub_id, tier }));
   const supposed = { drain_hubs: hubs.map(({ id }) => id), services: [] };
   const region = named.find((hub) => hub.region === knownName(name, [hub.region]))?.region;
@@ -91,9 +90,11 @@ async function previewDrain(
 async function undrainAll(name: string, options: TargetOptions): Promise<void> {
   const target = await resolveTarget(options, "admin");
   const access = accessOf(target);
-  const hubs = await hubsToChange("undrain", target, name, options.stateDir, ["alive", "suspect", "left"]).catch(
-    (error: unknown) => ownHubThatLeft(target, name, error),
-  );
+  const hubs = await hubsOrAdvice("undrain", (id) => `clusters undrain ${id}`, target, name, options.stateDir, [
+    "alive",
+    "suspect",
+    "left",
+  ]).catch((error: unknown) => ownHubThatLeft(target, name, error));
   const answers = await Promise.all(hubs.map(({ hub_id }) => undrain(access, hub_id)));
   print(options.json, { hubs: answers }, () => `${name} is back in service; its clusters are being handed back`);
 }
@@ -106,20 +107,6 @@ async function ownHubThatLeft(target: Target, name: string, error: unknown): Pro
   const { node_id = "", region = "" } = body as { node_id?: string; region?: string };
   if (knownName(name, [node_id, region]) === undefined) throw error;
   return [{ hub_id: node_id }];
-}
-
-/** Like `hubsNamed`, but the name of a cluster leads to the command for clusters. */
-async function hubsToChange(verb: string, ...asked: Parameters<typeof hubsNamed>): Promise<NamedHub[]> {
-  const [target, name, stateDir] = asked;
-  try {
-    return await hubsNamed(...asked);
-  } catch (error) {
-    if (!(error instanceof CommandError) || error.exitCode !== EXIT.usage) throw error;
-    const cluster = knownName(name, await namesOf(target, "cluster").catch(() => []));
-    if (cluster === undefined) throw error;
-    const line = mpregLine(`clusters ${verb} ${cluster}`, stateDir);
-    throw usageError(`${cluster} is a cluster, and ${verb} takes a hub or a region. Run ${line}`);
-  }
 }
 
 function drainTable(answers: readonly Drain[]): string {

@@ -1,5 +1,6 @@
 /** `mpreg plan`: what would be deployed, what is missing for it, and its monthly bill. */
-import { relative, resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { basename, relative, resolve } from "node:path";
 import { type Command, Option } from "commander";
 import { type Federation, missingHintWarnings } from "../../../../hub-core/base/config/index.ts";
 import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
@@ -215,6 +216,12 @@ async function writeWranglerFiles(deployable: Deployable, account?: string): Pro
 
 /** Makes the file's path relative to the repository, so that generated files do not depend on the working directory. */
 export async function topologyToDeploy(topology = projectFederation() ?? DEFAULT_TOPOLOGY): Promise<Deployable> {
+  if (/^wrangler(\.\w+)?\.toml$|^wrangler\.jsonc?$/.test(basename(topology)))
+    throw usageError(`${topology} is a file of wrangler. Expected a federation file, such as ${FEDERATION_FILE}`);
+  if (/^[\w-]+$/.test(topology) && !existsSync(topology))
+    throw usageError(
+      `there is no file ${topology}. Expected a federation file, such as ${FEDERATION_FILE}. For one region, run mpreg deploy --region ID or mpreg regions remove ID`,
+    );
   const deployable = await valid(readDeployable(resolve(topology)));
   return { ...deployable, file: relative(wranglerFolder().directory, deployable.file) };
 }

@@ -4,10 +4,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
+import { readText } from "../../../base/runtime/files.ts";
 import { isAlive, isStillThere } from "../../../base/runtime/processes.ts";
 import { readIntactState, takeEnding } from "../../../local/federation-state.ts";
 import { endLeftovers, isLocked, releaseLock, SUPERVISOR, supervisorPid } from "../../../local/leftovers.ts";
 import { print, progress } from "../../output.ts";
+import { projectFederation } from "../../project.ts";
 import { mpregLine } from "../../shell.ts";
 import { jsonOption, stateDirOption } from "../../target.ts";
 
@@ -26,6 +28,12 @@ export function stopCommand(command: Command): Command {
   return command.addOption(stateDirOption()).addOption(jsonOption()).action(stop);
 }
 
+/** The first deployment writes the account's subdomain into the federation file. */
+async function isDeployed(): Promise<boolean> {
+  const file = projectFederation();
+  return file !== undefined && /^[^#\n]*workers_subdomain/m.test(await readText(file).catch(() => ""));
+}
+
 async function stop(options: StopOptions): Promise<void> {
   const stateDir = resolve(options.stateDir);
   const supervisor = await supervisorPid(stateDir);
@@ -38,6 +46,8 @@ async function stop(options: StopOptions): Promise<void> {
         ? "nothing runs here"
         : `the supervisor was gone; ended ${counted(ended, "process", "processes")} that it left`,
     );
+    if (state === null && (await isDeployed()))
+      progress("note: this command ends only what mpreg start began. A deployment runs until mpreg destroy");
     return;
   }
   await takeEnding(stateDir);

@@ -145,7 +145,7 @@ async function guardNesting(consent: Consent): Promise<void> {
   const above = projectAbove();
   if (above === undefined || ![FEDERATION_FILE, ROSTER_FILE].some((file) => existsSync(join(above, file)))) return;
   const loss = `this folder would get a federation of its own, so its commands would no longer reach the one in ${above}`;
-  await guard([loss], consent, `To complete that project, run the command in ${above}`);
+  await guard([loss], consent, `To complete that project, run the command in ${above}/`);
 }
 
 async function initServers(typed: InitOptions): Promise<void> {

@@ -31,7 +31,8 @@ async function namespaceHint(key: string): Promise<string | undefined> {
   const namespace = await commandNamespace();
   if (namespace === undefined) return undefined;
   if (key === namespace || key.startsWith(`${namespace}/`) || key.startsWith("mpreg/")) return undefined;
-  const [first = "", ...rest] = key.replace(/^\/+/, "").split("/");
+  const separator = [".", ":", "\\"].find((each) => key.startsWith(namespace + each)) ?? "/";
+  const [first = "", ...rest] = key.replace(/^\/+/, "").split(separator);
   const isMisspelt = rest.length > 0 && editDistance(first.toLowerCase(), namespace.toLowerCase()) <= 1;
   const meant = [namespace, ...(isMisspelt ? [] : [first]), ...rest].join("/");
   return `${key} is outside this folder's namespace ${namespace}, so a Worker of that namespace cannot read it. Did you mean ${meant}?`;

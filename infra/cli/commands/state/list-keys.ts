@@ -4,7 +4,7 @@ import type { KeyPage, Merged } from "../../../../client/answers.ts";
 import { callOk, type Target } from "../../../base/api.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { warnIfPartial } from "../../catalog.ts";
-import { print } from "../../output.ts";
+import { print, progress } from "../../output.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions } from "../../target.ts";
 import { scopeOf, shortValue } from "../values.ts";
@@ -46,7 +46,10 @@ export async function listKeys(prefix: string | undefined, options: ListOptions)
     const pages = [first, ...answers];
     return [keyTable(pages, prefix), ...pages.flatMap(moreLine), ...unavailable.map(unavailableLine)].join("\n");
   });
-  if (prefix?.includes("/") && [first, ...answers].every(({ keys }) => keys.length === 0)) await warnIfOutside(prefix);
+  if (prefix === undefined || [first, ...answers].some(({ keys }) => keys.length > 0)) return;
+  const start = prefix.replace(/\*.*/s, "");
+  if (start !== prefix) progress(`note: a prefix has no wildcards. Run mpreg state list ${start && quoted(start)}`);
+  else if (prefix.includes("/")) await warnIfOutside(prefix);
 }
 
 async function otherScopes(target: Target, { scope, cursor, consistency }: ListOptions): Promise<string[]> {

@@ -7,6 +7,7 @@ import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import { call, checkKey, problemError, problemIn, type Target } from "../../../base/api.ts";
 import { CommandError, usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
+import { quoted } from "../../../base/quoted.ts";
 import { warnIfPartial } from "../../catalog.ts";
 import type { Consent } from "../../guard.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../../key-value.ts";
@@ -103,6 +104,9 @@ async function get(key: string, options: ReadOptions): Promise<void> {
 }
 
 async function put(key: string, typed: string | undefined, options: WriteOptions): Promise<void> {
+  const [, name, assigned] = /^([^=]+)=(.+)$/s.exec(key) ?? [];
+  if (name && assigned && (typed ?? options.file) === undefined)
+    throw usageError(`give the value behind a space, as in mpreg state put ${quoted(name)} ${quoted(assigned)}`);
   const value = await givenValue(typed, options);
   const { target, ...write } = await writeOf(key, options);
   const isEventual = options.consistency === "eventual";
