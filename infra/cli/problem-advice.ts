@@ -55,6 +55,8 @@ function adviceFor(code: string, message: string, command: Command): string[] {
   if (code === "unauthenticated" || code === "forbidden") return [];
   if (code === "invalid_request")
     return [...qualifiedServiceAdvice(command), `(see mpreg ${wordsOf(command).join(" ")} --help)`];
+  const qualified = code === "service_unknown" ? qualifiedServiceAdvice(command) : [];
+  if (qualified.length > 0) return qualified;
   return remedyOf(code, message)
     .filter((sentence) => suits(sentence, command))
     .map((sentence) => forPasting(sentence, command));
@@ -62,7 +64,7 @@ function adviceFor(code: string, message: string, command: Command): string[] {
 
 /** Warnings print a service as `shop/checkout`, but commands take the two names separately. */
 function qualifiedServiceAdvice(command: Command): string[] {
-  const isArgument = command.registeredArguments[0]?.name() === "service";
+  const isArgument = command.registeredArguments[0]?.name() === "service" || command.parent?.name() === "services";
   const typed = isArgument ? command.args[0] : command.opts<{ readonly service?: unknown }>().service;
   const [, namespace, service] = /^([\w.-]+)\/([\w.@:-]+)$/.exec(String(typed)) ?? [];
   if (service === undefined) return [];

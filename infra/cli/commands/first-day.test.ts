@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { UnsecuredJWT } from "jose";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { callOk } from "../../base/api.ts";
+import { CommandError } from "../../base/errors.ts";
 import { withAdvice } from "../problem-advice.ts";
 import { programFor } from "../program.ts";
 import { testEdge } from "./edge.test-helper.ts";
@@ -66,9 +67,13 @@ test.each([
 });
 
 test.each([
-  [undefined, true],
-  [30_000, false],
-])("with a ttl of %s so far, an agent warns that the last copy will leave with it: %s", async (ttl_ms, warns) => {
+  [undefined, false, { warns: true, starts: true }],
+  [undefined, true, { warns: true, starts: false }],
+  [30_000, true, { warns: false, starts: true }],
+])("for the last copy with the ttl %s, an agent with isTTY %s does this: %j", async (ttl_ms, isTTY, expected) => {
+  const before = process.stdin.isTTY;
+  onTestFinished(() => void Object.assign(process.stdin, { isTTY: before }));
+  process.stdin.isTTY = isTTY;
   const folder = mkdtempSync(join(tmpdir(), "mpreg-agent-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const cluster = { id: "a", namespace: "shop", place: "Nairobi", endpoints: ["http://127.0.0.1:1"] };
@@ -77,8 +82,8 @@ test.each([
   vi.spyOn(process, "on").mockReturnValue(process);
   // The invalid port ends the agent after its guard.
   const { messages } = await runGuarded(edge, "agent", "--config", join(folder, "c.json"), "--health-port", "x");
-  expect(messages).toContain("--health-port");
-  expect(messages.includes("leaves when this agent stops. Then shop/web: no healthy cluster")).toBe(warns);
+  const warns = messages.includes("leaves when this agent stops. Then shop/web: no healthy cluster");
+  expect({ warns, starts: messages.includes("--health-port") }).toEqual(expected);
 });
 
 test.each([
@@ -100,6 +105,10 @@ test("a service that is typed with its namespace is taken apart", async () => {
   const route = (await programFor(["route"])).commands.find((each) => each.name() === "route");
   const advised = route && withAdvice(error, route.setOptionValue("service", "shop/web"));
   expect(String(advised)).toContain("Write --service web --namespace shop");
+  const services = (await programFor(["services"])).commands.find((each) => each.name() === "services");
+  const show = services?.commands.find((each) => each.name() === "show");
+  const unknown = new CommandError("no service", undefined, { code: "service_unknown" });
+  expect(String(show && withAdvice(unknown, Object.assign(show, { args: ["shop/web"] })))).toContain("Write web");
 });
 
 test("the address of the user's Worker is not taken for an edge", async () => {

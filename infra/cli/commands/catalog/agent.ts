@@ -190,8 +190,11 @@ async function guardTakeover(
     // Only a cluster with a ttl may have had an agent before.
     const later = before.ttl_ms ? [] : await lastCopyLosses(target, before);
     const change = `${clusterId} has had no agent so far, and from now on leaves when this agent stops`;
-    if (later.length > 0) progress(`warning: ${change}. Then ${later.join(", and ")}`);
-    return;
+    if (later.length === 0) return;
+    const loss = `${change}. Then ${later.join(", and ")}`;
+    // An agent on a terminal ends with that terminal. One that a supervisor starts is meant to stay.
+    if (!process.stdin.isTTY) return progress(`warning: ${loss}`);
+    return guard([loss], consent, "To try the agent, give it another id");
   }
   const cause = `${clusterId} exists in the namespace ${before.namespace}, and this agent would replace it`;
   await guard([cause, ...losses], consent, "Keep that cluster's namespace and services, or choose another id");
