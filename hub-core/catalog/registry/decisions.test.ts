@@ -100,6 +100,14 @@ test("REG-60: a start ends the instance's drain, and a reconnection does not", (
   expect(shown()).toEqual(["default http://old passing"]);
 });
 
+test("REG-60: the reason of an instance's drain ends with it, also if the next start has another check", () => {
+  const { world, ask, start } = scene();
+  ask("r1-l1", { kind: "cluster-drain", ...A, ...start("r1-l1") });
+  world.run(1_000);
+  start("r1-l1", { healthCheck: { url: "http://old/health" } });
+  expect(world.registry("g").catalog.cluster("a")?.record).toMatchObject({ state: "passing", reason: "registered" });
+});
+
 test("REG-60: two hubs give out different identities in the same millisecond", () => {
   const { register } = scene();
   const [first, second] = ["r1-l1", "r2-l1"].map((hub) => register(hub)).map((reply) => reply.ok && reply.value);

@@ -48,7 +48,9 @@ export class CheckResults {
   constructor(thresholds: Thresholds, record: ClusterRecord) {
     this.#thresholds = thresholds;
     this.#check = { url: record.healthCheck?.url ?? "", options: record.checkOptions };
-    this.#checks = verdictIn(record);
+    // The reason of a drain or a window is no result of a check, and must not outlast them.
+    const isOut = record.state === "draining" || record.state === "maintenance";
+    this.#checks = verdictIn(isOut ? { ...record, reason: "registered" } : record);
     this.#rtt = new RoundTrip(record.checkRttMs);
   }
 
