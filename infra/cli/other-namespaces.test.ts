@@ -21,12 +21,15 @@ async function explanationOf(line: string, namespaces: readonly string[]): Promi
   edge.says = ({ url }) => {
     if (url === "/api/services/pay") return [200, { offered_by: holders }];
     if (url === "/api/sites?clusters=count") return [200, { sites: [], services: holders }];
-    return [404, { status: 404, code: "service_unknown", detail: "There is none." }];
+    if (url === "/api/dns-records") return [200, { hosts: holders.map((each) => ({ ...each, host: "pay.test" })) }];
+    const code = url.startsWith("/api/dns-records") ? "dns_host_unknown" : "service_unknown";
+    return [404, { status: 404, code, detail: "There is none." }];
   };
   const args = line.split(" ");
   const { error } = await edge.run(...args);
-  const command = (await programFor(args)).commands.find((each) => each.name() === args[0]);
-  command?.parseOptions(args.slice(1));
+  const top = (await programFor(args)).commands.find((each) => each.name() === args[0]);
+  const command = top?.commands.find((each) => each.name() === args[1]) ?? top;
+  if (command) command.args = command.parseOptions(args.slice(command === top ? 1 : 2)).operands;
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   if (command) await explainMiss(error, command);
   return write.mock.calls.map(([text]) => text).join("");
@@ -36,6 +39,13 @@ test("a service that is missing in one namespace is named in the other", async (
   expect(await explanationOf("route --service pay --namespace shop", ["billing", "billing"])).toBe(
     "pay exists in the namespace billing, and this command used shop. If you mean that, give --namespace billing\n",
   );
+});
+
+test.each([
+  ["canary stop pay", "pay"],
+  ["dns pause Pay.test", "Pay.test"],
+])("mpreg %s names the namespace that has %s", async (line, name) => {
+  expect(await explanationOf(line, ["shop"])).toContain(`${name} exists in the namespace shop, and this command used`);
 });
 
 test("a rollback in an empty namespace names the one that has a sites file", async () => {

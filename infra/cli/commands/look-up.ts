@@ -24,14 +24,3 @@ export async function withHint<T>(
     throw line ? new CommandError(`${error.message}\n  ${line}`, error.exitCode, error.body) : error;
   }
 }
-
-/** The hint for a user who has forgotten `--namespace`. `found` are the records that have the name. */
-export function otherNamespaceHint(
-  name: string,
-  asked: string,
-  found: readonly { readonly namespace: string }[] = [],
-): string | undefined {
-  const namespaces = [...new Set(found.map(({ namespace }) => namespace))];
-  if (namespaces.length === 0 || namespaces.includes(asked)) return undefined;
-  return `For ${name}, add ${namespaces.map((each) => `--namespace ${each}`).join(" or ")}`;
-}

@@ -43,10 +43,3 @@ test.each([
   const { hasWritten, messages } = await runGuarded(edge, "canary", "clear", "web");
   expect([hasWritten, messages.split("\n")[0]]).toEqual([loss === "", loss && `warning: ${loss}`]);
 });
-
-test("a canary command without its namespace names the namespace of the service", async () => {
-  edge.says = ({ method }) =>
-    method === "GET" ? [200, { clusters: [{ namespace: "shop" }] }] : [404, { status: 404, code: "canary_unknown" }];
-  expect((await edge.run("canary", "stop", "web")).error?.message).toContain("For web, add --namespace shop");
-  expect((await edge.run("canary", "stop", "web", "--namespace", "shop")).error?.message).not.toContain("For web");
-});

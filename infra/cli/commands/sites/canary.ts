@@ -1,10 +1,9 @@
 /** `mpreg canary`: moves a service's clients to a new version, and shows how that version compares with the old one. */
 import type { Command } from "commander";
 import type { Canary } from "../../../../client/sites.ts";
-import type { BodyOf } from "../../../../client/typed.ts";
 import { hasVersion } from "../../../../hub-core/base/input/version-range.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
-import { type ApiCall, call, callOk, isTransient, type Target } from "../../../base/api.ts";
+import { call, callOk, isTransient, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { namespaceFilter, namespaceOption } from "../../namespace-option.ts";
@@ -13,7 +12,7 @@ import { DAY_MS, durationMs, spoken } from "../../parse-time.ts";
 import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
-import { lookUp, otherNamespaceHint, withHint } from "../look-up.ts";
+import { lookUp } from "../look-up.ts";
 
 interface CanaryOptions extends TargetOptions, Consent {
   readonly namespace?: string;
@@ -84,7 +83,7 @@ async function start(service: string, options: StartOptions): Promise<void> {
       slow_ms: durationMs(slow, "--slow", { unit: "ms", leastMs: 1, mostMs: DAY_MS, plausibleMs: 50 }),
     }),
   };
-  const started = await change(await resolveTarget(options, "operator"), service, options, ({ api }) =>
+  const started = await callOk(await resolveTarget(options, "operator"), ({ api }) =>
     api.canaries[":service"].start.$post({ header: {}, param: { service }, json }),
   );
   print(options.json, started, () => [`Started. ${planOf(started)}`, headline(started)].join("\n"));
@@ -99,7 +98,7 @@ async function status(service: string | undefined, options: CanaryOptions): Prom
 
 async function stop(service: string, options: CanaryOptions & { readonly to?: string }): Promise<void> {
   const json = { namespace: options.namespace, version: options.to };
-  const stopped = await change(await resolveTarget(options, "operator"), service, options, ({ api }) =>
+  const stopped = await callOk(await resolveTarget(options, "operator"), ({ api }) =>
     api.canaries[":service"].stop.$post({ header: {}, param: { service }, json }),
   );
   print(options.json, stopped, () => details(stopped));
@@ -111,17 +110,10 @@ async function clear(service: string, options: CanaryOptions): Promise<void> {
   const target = await resolveTarget(options, "operator");
   const losses = await returningVersions(target, options.namespace ?? DEFAULT_NAMESPACE, service);
   await guard(losses, options, "Update or remove those clusters first");
-  const cleared = await change(target, service, options, ({ api }) =>
+  const cleared = await callOk(target, ({ api }) =>
     api.canaries[":service"].$delete({ header: {}, param: { service }, query }),
   );
   print(options.json, cleared, () => headline(cleared));
-}
-
-function change<R>(target: Target, service: string, options: CanaryOptions, made: ApiCall<R>): Promise<BodyOf<R>> {
-  return withHint(callOk(target, made), ["canary_unknown", "service_unknown"], async () => {
-    const page = await lookUp(target, ({ api }) => api.clusters.$get({ query: { service } }));
-    return otherNamespaceHint(service, options.namespace ?? DEFAULT_NAMESPACE, page?.clusters);
-  });
 }
 
 /** Lists the clusters from which only the ended canary keeps clients away. */

@@ -11,7 +11,7 @@ import { print, progress } from "../../output.ts";
 import { type Column, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
-import { lookUp, otherNamespaceHint, withHint } from "../look-up.ts";
+import { lookUp } from "../look-up.ts";
 
 interface DnsOptions extends TargetOptions, Consent {
   readonly namespace?: string;
@@ -63,9 +63,7 @@ async function switchTo(action: keyof typeof SWITCHES, host: string | undefined,
   const named = (before?.hosts ?? []).filter((each) => host === undefined || each.host === hostName(host));
   const meant = named.filter((each) => each.namespace === namespace);
   await guard(meant.flatMap(action === "pause" ? frozenRecords : replacedRecords), options);
-  const switched = callOk(target, ({ api }) => api["dns-records"][action].$post({ header: {}, json }));
-  const hint = (): string | undefined => otherNamespaceHint(host ?? "the other records", namespace, named);
-  const listed = await withHint(switched, ["dns_host_unknown"], hint);
+  const listed = await callOk(target, ({ api }) => api["dns-records"][action].$post({ header: {}, json }));
   print(options.json, listed, () => listed.hosts.map((each) => `${each.host}: ${SWITCHES[action].result}`).join("\n"));
   if (listed.hosts.some(({ detail }) => detail === UNSHARED)) progress(`warning: ${UNSHARED}`);
 }
