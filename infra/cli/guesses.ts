@@ -52,7 +52,8 @@ export const POINTERS: Readonly<Record<string, Readonly<Record<string, string>>>
     "list ls ps": LISTS,
     "show describe inspect info": "Run mpreg clusters show ID, mpreg services show NAME or mpreg status.",
     "get read": `To read a key, run mpreg state get KEY. ${LISTS}`,
-    "set put write kv key keys": "To write a key, run mpreg state put KEY VALUE. mpreg config set changes a setting.",
+    "kv key keys": "Run mpreg state get KEY, mpreg state put KEY VALUE or mpreg state list.",
+    "set put write": "To write a key, run mpreg state put KEY VALUE. mpreg config set changes a setting.",
     "flag flags": FLAG,
     "health check doctor ping": HEALTH,
     "login logout auth whoami":

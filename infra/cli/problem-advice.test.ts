@@ -100,3 +100,9 @@ test("only a command that has --idempotency-key advises it", () => {
   expect(printed(body, ["--idempotency-key"]).join()).toContain("add --idempotency-key k");
   expect(printed(body).join()).not.toContain("--idempotency-key");
 });
+
+test("a detail suggests a parameter only to a command that has its flag", () => {
+  const body = { code: "no_quorum", detail: "No leader. Try again. A read of keys can use consistency=stale instead." };
+  expect(printed(body)[0]).toBe("400 no_quorum: No leader. Try again.");
+  expect(printed(body, ["--consistency"])[0]).toContain("can use --consistency stale instead.");
+});

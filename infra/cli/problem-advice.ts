@@ -25,6 +25,8 @@ const FLAGS_OF_FIELD: Readonly<Record<string, readonly string[]>> = {
 
 /** A parameter with a value, or a field that holds a time. The first part skips the user's own text in quotes. */
 const FIELD = /"[^"\n]*"|(?<= )([a-z_]+)=(?=[\w{])|(?<= )([a-z_]+_(?:ms|at))\b/g;
+/** A later sentence that suggests one parameter, which is of no use to a command without that flag. */
+const PARAMETER_ADVICE = /"[^"\n]*"|(?<=\.) (?:[A-Z][\w ]* (?:use|add|send)|Use|Add|Send) ([a-z_]+)=\w+[\w ]*\./g;
 const RETRY_FLAG = /\n +to retry safely, add --idempotency-key .*/;
 const BOUND = /Too (?:small|big): expected number to be ([<>])=(\d+)/;
 
@@ -41,6 +43,7 @@ export function withAdvice(error: unknown, command: Command): unknown {
       error.message,
     )
     .replace(RETRY_FLAG, (line) => (suits(line, command) ? line : ""))
+    .replace(PARAMETER_ADVICE, (sentence, name?: string) => (!name || flagOf(name, command.options) ? sentence : ""))
     .replace(FIELD, (whole, parameter?: string, time?: string) => {
       if (time !== undefined) return flagOf(time, given) ?? whole;
       const flag = parameter && flagOf(parameter, command.options);

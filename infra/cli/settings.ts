@@ -71,7 +71,8 @@ export function changeableName(typed: string): string {
   if (typed.includes("/"))
     throw usageError(`${typed} looks like a key, not a setting. To write it, run mpreg state put`);
   const head = `${typed} is not a setting that can change while hubs run${suggestion(typed, CHANGEABLE)}. These can:`;
-  throw usageError([head, ...CHANGEABLE].join("\n  "));
+  const others = "Change any other setting in your federation file, and then deploy or start the federation again.";
+  throw usageError(`${[head, ...CHANGEABLE].join("\n  ")}\n${others}`);
 }
 
 /** Accepts what the file accepts, such as `500ms` for 0.5 seconds. */

@@ -69,6 +69,11 @@ test.each([
   ["status --local", "--url wrangler"],
   ["deploy --env staging", "no environments"],
   ["state put a b --ttl 60", "--lease"],
+  ["kv get a", "mpreg state get KEY"],
+  ["clusters drain a b", "takes one cluster. For several, repeat the command"],
+  ["lock job echo -n hi", "Write -- before the command"],
+  ["lock job -n shop -- echo", "begins with its namespace"],
+  ["lock job --timout 5s -- echo", "Did you mean --timeout?"],
   ["--token a status", "after the command"],
 ])("mpreg %s is answered with %s", async (line, advice) => {
   expect(await refusalOf(line)).toContain(advice);

@@ -7,6 +7,10 @@ import { examplesOf, pathOf, subcommandsOf } from "./help.ts";
 
 type Line = string | undefined;
 
+const QUOTES = "(Text with spaces stands in quotes)";
+const DASHES = "(Write -- before the command, so that its flags are not taken for those of mpreg)";
+const MAY_HAVE_SPACES = ["value", "key", "prefix", "file", "key-file", "backup", "topology"];
+
 /** Returns the parser's message with hints for the user's `args`. */
 export function usageAdvice(message: string, command: Command, args: readonly string[]): string {
   const { parent } = command;
@@ -32,10 +36,14 @@ function adviceLines(message: string, command: Command, args: readonly string[])
   if (option !== undefined) return flagAdvice(command, option);
   if (/missing required argument|required option/.test(message)) return [exampleOf(command)];
   if (!message.includes("too many arguments")) return [];
-  if (command.registeredArguments.length > 0) return ["(Text with spaces stands in quotes)", exampleOf(command)];
+  const last = command.registeredArguments.at(-1)?.name();
+  if (last !== undefined) {
+    const once = `${pathOf(command)} takes one ${last}. For several, repeat the command.`;
+    return [MAY_HAVE_SPACES.includes(last) ? QUOTES : once, exampleOf(command)];
+  }
   // A word behind a flag's value is probably the rest of that value.
   const followsValue = args[1] !== first && !args[args.indexOf(first) - 1]?.startsWith("-");
-  if (followsValue) return ["(Text with spaces stands in quotes)"];
+  if (followsValue) return [QUOTES];
   const instead = MISSING_ARGUMENTS[pathOf(command)];
   if (instead) return [instead];
   return [
@@ -78,14 +86,14 @@ function flagAdvice(command: Command, typed: string): Line[] {
   const flags = own.flatMap(({ long }) => long ?? []);
   if (pathOf(command) === "mpreg")
     return [didYouMean(nearestFlags(flag, flags)) ?? "Write the flags after the command's name."];
+  const names = command.registeredArguments.map((argument) => argument.name());
+  // Behind the name of the user's own program, a flag is that program's, whatever it resembles.
+  if (names.includes("command") && command.args.indexOf(typed) > names.indexOf("command")) return [DASHES];
   if (flags.includes(`-${flag}`)) return [didYouMean([`-${flag}`])];
   const path = pathOf(command);
-  const names = command.registeredArguments.map((argument) => argument.name());
   const isNamespace = /^(--namespace|--ns|-n)$/.test(flag) && !flags.includes("--namespace");
   const missing = MISSING_FLAGS[`${path.split(" ")[1]} ${isNamespace ? "--namespace" : flag}`];
   if (missing) return [missing];
-  if (names.includes("command"))
-    return ["(Write -- before the command, so that its flags are not taken for those of mpreg)"];
   if (names.some((name) => [`--${name}`, "--id", "--name", ...(ARGUMENT_FLAGS[name] ?? [])].includes(flag)))
     return ["Give this value without a flag.", exampleOf(command)];
   if (/^--(local|remote|dev)$/.test(flag) && flags.includes("--url"))

@@ -55,10 +55,13 @@ export function readFile<S extends z.ZodType>(
   const result = z.safeParse(schema, input);
   const issues = result.error?.issues.slice(0, MAX_ISSUES).flatMap(withinUnion) ?? [];
   const holes = [...waiting, ...issues.flatMap(holesOf)];
+  // A file may only seem to lack a section, because its key is mistyped.
+  const isUnsure = (path: Path): boolean =>
+    holes.some((hole) => isWithin(path, hole) || (path.length === 0 && hole.length === 1));
   const found =
     result.success && holes.length === 0
       ? contradictions(result.data)
-      : certain(schema, input, holes, contradictions).filter(({ path }) => !holes.some((hole) => isWithin(path, hole)));
+      : certain(schema, input, holes, contradictions).filter(({ path }) => !isUnsure(path));
   const errors = [
     ...unusable,
     // The placeholder of an unset variable may not fit, which is no mistake of the file.

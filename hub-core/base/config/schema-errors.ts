@@ -73,13 +73,14 @@ function unknownKey(root: z.core.$ZodType, parent: Path, written: string, origin
   const known = knownKeys(root, parent);
   const nearest = known.find((each) => unified(each) === unified(key)) ?? nearestOf(key, known);
   const where = parent.length === 0 ? "at the top level" : `in ${dotted(parent)}`;
+  const choice = nearest === undefined && known.length > 0 ? `, expected one of ${known.join(", ")}` : "";
   return {
     ...origin.source.keyPosition([...parent, written]),
     path: dotted([...parent, key]),
     value: key,
     expected: `one of ${known.join(", ")}`,
     ...(nearest === undefined ? {} : { nearest }),
-    message: `unknown key ${JSON.stringify(key)} ${where}`,
+    message: `unknown key ${JSON.stringify(key)} ${where}${choice}`,
   };
 }
 

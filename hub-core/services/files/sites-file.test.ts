@@ -343,3 +343,7 @@ test("names that differ only in letter case are pointed out", () => {
   const { warnings } = parsed(`${changed("web-virginia", "Web-London")}  - name: API\n`);
   expect(warnings).toEqual([expect.stringMatching(/^api and API, web-london and Web-London: .* letter case/)]);
 });
+
+test("a file with a guessed key gets the known keys, and no advice to remove everything", () => {
+  expect(() => parsed("receivers: []")).toThrow(/^f:1:1: unknown key "receivers" .*one of [^\n]*notifications[^\n]*$/);
+});

@@ -132,3 +132,9 @@ test.each([
 ])("%s in place of a federation file is answered with %s", async (name, advice) => {
   await expect(topologyToDeploy(name)).rejects.toThrow(advice);
 });
+
+test("register --ttl --yes of the last copy says once that it needs heartbeats", async () => {
+  catalogOf(ONLY_COPY);
+  const { hasWritten, messages } = await typed(`${REGISTER} web --endpoint http://127.0.0.1:1 --ttl 30s --yes`);
+  expect([hasWritten, messages.match(/without a heartbeat/g)?.length]).toEqual([true, 1]);
+});

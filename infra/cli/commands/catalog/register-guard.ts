@@ -43,16 +43,17 @@ export function registeredAs(target: Target, id: string): Promise<Cluster | unde
   return lookUp(target, ({ api }) => api.clusters[":id"].$get({ param }));
 }
 
+/** Returns the losses that it has printed. */
 export async function guardRegistration(
   target: Target,
   before: Cluster | undefined,
   after: Registration,
   consent: Consent,
-): Promise<void> {
+): Promise<string[]> {
   // The edge refuses to replace a declared cluster.
-  if (before?.declared) return;
+  if (before?.declared) return [];
   const wrong = wrongEndpoints(target, before, after);
-  if (!before) return guard(wrong, consent);
+  if (!before) return guard(wrong, consent).then(() => wrong);
   const abandoned = isInUse(before) ? abandonedServices(before, after) : [];
   const losses = await Promise.all([
     replacementLosses(before, after, after.coordinates || after.region ? undefined : await hubPlaces(target)),
@@ -70,6 +71,7 @@ export async function guardRegistration(
     consent,
     losses[0].length > 0 ? `${advice}. To add a copy, choose another --id` : undefined,
   );
+  return losses.flat();
 }
 
 /** These addresses pass a check, so nothing else would keep visitors away from them. */

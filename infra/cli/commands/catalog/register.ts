@@ -112,7 +112,7 @@ async function register(options: RegisterOptions, command: Command): Promise<voi
   const json = body as InputOf<EdgeApi["api"]["clusters"]["$post"]>["json"];
   const sent = registrationIn(json);
   const before = sent && (await registeredAs(target, sent.cluster_id));
-  if (sent) await guardRegistration(target, before, sent, options);
+  const warned = sent ? await guardRegistration(target, before, sent, options) : [];
   const notes = sent && !before ? await newServiceNotes(target, sent) : [];
   const sentAt = performance.now();
   const answer = await call(target, ({ api }) => api.clusters.$post({ header: {}, json }));
@@ -127,7 +127,8 @@ async function register(options: RegisterOptions, command: Command): Promise<voi
     ].join("\n"),
   );
   for (const note of notes) progress(note);
-  if (sent && options.ttl !== undefined && !before?.ttl_ms) progress(`note: ${heartbeatText(sent)}`);
+  if (sent && options.ttl !== undefined && !before?.ttl_ms && !warned.includes(heartbeatText(sent)))
+    progress(`note: ${heartbeatText(sent)}`);
   const ambiguity = options.place && placeNote(placeFlag(options.place));
   if (ambiguity) progress(ambiguity);
   if (sent && !sent.coordinates) await explainMissingPlace(target, sent);

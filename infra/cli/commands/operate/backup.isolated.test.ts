@@ -50,7 +50,7 @@ test("a backup replaces neither its key nor a join file, and an empty one no dat
 });
 
 test("an invalid key, a short passphrase and conflicting flags are rejected", async () => {
-  await expect(secretOf({ keyFile: import.meta.filename })).rejects.toThrow("64 hexadecimal digits");
+  await expect(secretOf({ keyFile: import.meta.filename })).rejects.toThrow(/holds no key.*64 hexadecimal digits/);
   process.env.A_PASSPHRASE = "short";
   await expect(secretOf({ passphraseEnv: "A_PASSPHRASE" })).rejects.toThrow("at least 12 characters");
   await expect(secretOf({ passphraseEnv: "A_PASSPHRASE", plain: true })).rejects.toThrow("exclude each other");

@@ -351,7 +351,9 @@ export async function secretOf({ keyFile, passphraseEnv, plain }: SecretOptions)
   if (keyFile === undefined) return null;
   const text = (await readText(keyFile)).trim();
   if (/^[0-9a-f]+$/i.test(text) && text.length === 2 * KEY_BYTES) return { key: Buffer.from(text, "hex") };
-  throw usageError(`--key-file ${keyFile}: 64 hexadecimal digits, as openssl rand -hex 32 prints them`);
+  throw usageError(
+    `--key-file ${keyFile}: this file holds no key. Expected the file with the 64 hexadecimal digits that openssl rand -hex 32 prints`,
+  );
 }
 
 /**

@@ -11,10 +11,12 @@ import { previousDeployment } from "../../../deploy/changed-deployment.ts";
 import { type Replaced, replacedFile } from "../../../deploy/claims.ts";
 import { AccountProblem } from "../../../deploy/cloudflare-api.ts";
 import { removalOf, strayRegions } from "../../../deploy/removal.ts";
+import { readIntactState } from "../../../local/federation-state.ts";
 import { confirm } from "../../confirm.ts";
 import { guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { FEDERATION_FILE, projectFederation } from "../../project.ts";
+import { mpregLine } from "../../shell.ts";
 import { jsonOption, stateDirOption } from "../../target.ts";
 import { openAccount, platformSays, warnOfIgnoredUrl } from "../run/deploy-account.ts";
 import { topologyToDeploy } from "../run/plan.ts";
@@ -41,7 +43,11 @@ async function destroy(topology: string | undefined, { dryRun, yes, stateDir, js
   if (named === undefined) throw usageError("name the federation file that was deployed");
   const deployable = await topologyToDeploy(named);
   const { name, regions } = deployable.federation;
-  warnOfIgnoredUrl(`This command removes ${name}, the federation of ${named}, from Cloudflare`);
+  const purpose = `This command removes ${name}, the federation of ${named}, from Cloudflare`;
+  warnOfIgnoredUrl(purpose);
+  // Other commands address a running planet, so a user may expect this one to do so too.
+  if (await readIntactState(stateDir))
+    progress(`warning: ${purpose}. To end the one on this machine instead, run ${mpregLine("stop", stateDir)}`);
   const account = await openAccount(deployable);
   const file = replacedFile(stateDir, name);
   const replaced = (await readJson<Replaced>(file)) ?? {};

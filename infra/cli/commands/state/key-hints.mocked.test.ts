@@ -69,3 +69,9 @@ test.each([
   expect({ out, messages }).toEqual({ out: "", messages: expect.stringContaining(hint) });
   expect(messages).toContain("404 key_unknown");
 });
+
+test("a write whose key and value are swapped names the right order", async () => {
+  vi.mocked(commandNamespace).mockResolvedValue("shop");
+  const { messages } = await runGuarded(edge, "state", "put", "true", "shop/flags/closed");
+  expect(messages).toContain("The key comes before the value. Did you mean shop/flags/closed true?");
+});

@@ -27,19 +27,22 @@ const PAGE = "200";
 const SHORTEST_MISSPELT = 5;
 
 /** Returns a sentence if the key or prefix is outside the folder's namespace. */
-async function namespaceHint(key: string): Promise<string | undefined> {
+async function namespaceHint(key: string, value?: unknown): Promise<string | undefined> {
   const namespace = await commandNamespace();
   if (namespace === undefined) return undefined;
   if (key === namespace || key.startsWith(`${namespace}/`) || key.startsWith("mpreg/")) return undefined;
+  const outside = `${key} is outside this folder's namespace ${namespace}, so a Worker of that namespace cannot read it.`;
+  if (typeof value === "string" && value.startsWith(`${namespace}/`) && !key.includes("/"))
+    return `${outside} The key comes before the value. Did you mean ${quoted(value)} ${quoted(key)}?`;
   const separator = [".", ":", "\\"].find((each) => key.startsWith(namespace + each)) ?? "/";
   const [first = "", ...rest] = key.replace(/^\/+/, "").split(separator);
   const isMisspelt = rest.length > 0 && editDistance(first.toLowerCase(), namespace.toLowerCase()) <= 1;
   const meant = [namespace, ...(isMisspelt ? [] : [first]), ...rest].join("/");
-  return `${key} is outside this folder's namespace ${namespace}, so a Worker of that namespace cannot read it. Did you mean ${meant}?`;
+  return `${outside} Did you mean ${meant}?`;
 }
 
-export async function warnIfOutside(key: string): Promise<boolean> {
-  const hint = await namespaceHint(key);
+export async function warnIfOutside(key: string, value?: unknown): Promise<boolean> {
+  const hint = await namespaceHint(key, value);
   if (hint) progress(`warning: ${hint}`);
   return hint !== undefined;
 }

@@ -110,7 +110,7 @@ async function put(key: string, typed: string | undefined, options: WriteOptions
   const value = await givenValue(typed, options);
   const { target, ...write } = await writeOf(key, options);
   const isEventual = options.consistency === "eventual";
-  const isOutside = await warnIfOutside(key);
+  const isOutside = await warnIfOutside(key, value);
   const shown = await peek(target, key, write.scope);
   if (shown?.consistency === "eventual" && !namesKind(options))
     throw new CommandError(
