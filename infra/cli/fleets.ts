@@ -81,7 +81,9 @@ export async function deployedFleet(topology: string, stateDir: string, given: s
   const token = given ?? (await deploymentToken(deployable, "admin"));
   if (token === null) throw usageError("draining hubs requires an admin token: give --token, or set MPREG_TOKEN");
   if (deployable.obstacles.length > 0)
-    throw usageError(`this cannot be deployed yet:\n  ${deployable.obstacles.join("\n  ")}`);
+    throw usageError(
+      `this cannot be deployed yet:\n  ${deployable.obstacles.join("\n  ")}\nThis command updates regions that exist. The first time, run mpreg deploy`,
+    );
   for (const warning of exposureWarnings()) progress(`warning: ${warning}`);
   await useStateDirectory(resolve(stateDir));
   const { config, build } = await writeWorkspace(deployable, resolve(stateDir), progress);

@@ -306,3 +306,10 @@ test("the section changes nothing that is deployed", () => {
   const text = `${PLAIN}commands: { namespace: "\${TEAM}" }\n`;
   expect(deployable(text, "a.yaml", { TEAM: "shop" })).toEqual(deployable(PLAIN, "a.yaml"));
 });
+
+test("before the first deployment, only a command that can use one advises mpreg deploy", async () => {
+  write({ "shop/mpreg-federation.yaml": SHOP.replace(/^.*workers_subdomain.*\n/m, "") });
+  await expect(run("status")).rejects.toThrow("mpreg deploy");
+  await expect(run("rolling-update")).rejects.toThrow("The first time, run mpreg deploy");
+  await expect(run("chaos kill eu-west")).rejects.toThrow(/mpreg start$/);
+});

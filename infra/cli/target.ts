@@ -130,7 +130,10 @@ async function findTarget(options: TargetOptions, role: Role): Promise<Target> {
   if (node) return node;
   const deployed = (await readFederationState(options.stateDir)) ? null : await deployedTarget(options, role);
   if (deployed) return deployed;
-  const state = await localPlanet(options.stateDir, projectFederation() ? IN_WRANGLER_DEV : "");
+  const other = projectFederation()
+    ? `deploy with npx --no-install mpreg deploy${IN_WRANGLER_DEV}`
+    : "name an edge with --url";
+  const state = await localPlanet(options.stateDir, `, or ${other}`);
   const token = options.token ?? (await planetToken(options.stateDir, state, role));
   if (options.region === undefined) return { url: state.url, token, edges: state.regions.map(({ url }) => url) };
   return { url: regionOf(state, options.region).url, token };
@@ -174,14 +177,14 @@ export function regionOf(state: FederationState, id: string): FederationState["r
   return state.regions.find(({ region }) => region === name) as FederationState["regions"][number];
 }
 
+/** `advice` names the alternatives of a command that also works without a planet. */
 export async function localPlanet(stateDir: string, advice = ""): Promise<FederationState> {
   const state = await readFederationState(stateDir);
   if (state) return state;
   if (existsSync(INSTALLED_FILE))
     throw new CommandError("this machine is a server: run the command in the folder in which mpreg init --server ran");
   await refuseClone();
-  const other = projectFederation() ? "deploy with npx --no-install mpreg deploy" : "name an edge with --url";
   throw new CommandError(
-    `no planet runs here (${stateDir}/federation.json is not there): start one with npx --no-install mpreg start, or ${other}${advice}${nearbyProjectAdvice()}`,
+    `no planet runs here (${stateDir}/federation.json is not there): start one with npx --no-install mpreg start${advice}${nearbyProjectAdvice()}`,
   );
 }

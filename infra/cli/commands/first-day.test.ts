@@ -129,6 +129,7 @@ test("https at an edge that serves plain HTTP is named", async () => {
 test.each([
   ["wrangler.jsonc", "is a file of wrangler"],
   ["eu-west", "mpreg regions remove ID"],
+  ["checkout-1", "mpreg clusters remove"],
 ])("%s in place of a federation file is answered with %s", async (name, advice) => {
   await expect(topologyToDeploy(name)).rejects.toThrow(advice);
 });

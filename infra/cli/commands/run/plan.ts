@@ -220,7 +220,7 @@ export async function topologyToDeploy(topology = projectFederation() ?? DEFAULT
     throw usageError(`${topology} is a file of wrangler. Expected a federation file, such as ${FEDERATION_FILE}`);
   if (/^[\w-]+$/.test(topology) && !existsSync(topology))
     throw usageError(
-      `there is no file ${topology}. Expected a federation file, such as ${FEDERATION_FILE}. For one region, run mpreg deploy --region ID or mpreg regions remove ID`,
+      `there is no file ${topology}. Expected a federation file, such as ${FEDERATION_FILE}. For one region, run mpreg deploy --region ID or mpreg regions remove ID. For a copy of a service, see mpreg register and mpreg clusters remove`,
     );
   const deployable = await valid(readDeployable(resolve(topology)));
   return { ...deployable, file: relative(wranglerFolder().directory, deployable.file) };
