@@ -24,7 +24,7 @@ const GUARDED: Record<string, readonly [loss: string, file: string, title: strin
   "rolling-update": ["a bound Worker's role", DEPLOY, "a rolling update uses the folder's file, and guards"],
   destroy: ["all data, and bound Workers", DEPLOY, "destroy names each bound Worker"],
   verify: ["an unrelated file", FILES, "verify guards an unrelated file"],
-  register: ["a copy's namespace, services or fields", MISTAKES, "register with %s does not replace"],
+  register: ["a copy's namespace, services or fields, or its visitors", MISTAKES, "register with %s does not replace"],
   agent: ["another service's last copy", PROJECT, "%s asks before it replaces the last copy"],
   expose: ["another service's last copy", PROJECT, "%s asks before it replaces the last copy"],
   "clusters drain": ["the last healthy copy", MISTAKES, "clusters %s keeps the last copy"],

@@ -19,6 +19,7 @@ const cluster = (cluster_id: string, namespace: string, ...services: object[]): 
 async function explanationOf(line: string, namespaces: readonly string[]): Promise<string> {
   const holders = namespaces.map((namespace) => ({ namespace }));
   edge.says = ({ url }) => {
+    if (url.startsWith("/api/services?")) return [200, { services: [{ name: "pay" }] }];
     if (url === "/api/services/pay") return [200, { offered_by: holders }];
     if (url === "/api/sites?clusters=count") return [200, { sites: [], services: holders }];
     if (url === "/api/dns-records") return [200, { hosts: holders.map((each) => ({ ...each, host: "pay.test" })) }];
@@ -46,6 +47,10 @@ test.each([
   ["dns pause Pay.test", "Pay.test"],
 ])("mpreg %s names the namespace that has %s", async (line, name) => {
   expect(await explanationOf(line, ["shop"])).toContain(`${name} exists in the namespace shop, and this command used`);
+});
+
+test("a service that no namespace has gets a similar name", async () => {
+  expect(await explanationOf("route --service pya", [])).toBe("pya exists in no namespace (did you mean pay?)\n");
 });
 
 test("a rollback in an empty namespace names the one that has a sites file", async () => {

@@ -1,10 +1,10 @@
-/** Names the namespaces that have what a command has not found in its own. */
+/** Names the namespaces that have what a command has not found in its own, or else a service with a similar name. */
 import type { Command } from "commander";
 import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
 import { hostName } from "../../hub-core/services/declaration/hosts.ts";
 import { problemIn, segment, type Target } from "../base/api.ts";
 import { messageOf } from "../base/errors.ts";
-import { lookUp } from "./commands/look-up.ts";
+import { lookUp, similarService } from "./commands/look-up.ts";
 import { progress } from "./output.ts";
 import { firstOf } from "./table.ts";
 import { lastTarget } from "./target.ts";
@@ -37,6 +37,10 @@ export async function explainMiss(error: unknown, command: Command): Promise<voi
 export async function nameOtherNamespaces(target: Target, own: string, sought: Sought = {}): Promise<void> {
   const found = await namespacesWith(target, sought).catch((): string[] => []);
   const [first] = found;
+  if (first === undefined && sought.service !== undefined) {
+    const hint = await similarService(target, sought.service);
+    if (hint) progress(`${sought.service} exists in no namespace${hint}`);
+  }
   if (first === undefined || found.includes(own)) return;
   const name = sought.host ?? sought.service;
   const subject = name === undefined ? "A sites file is applied" : `${name} exists`;

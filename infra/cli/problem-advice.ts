@@ -59,7 +59,8 @@ function adviceFor(code: string, message: string, command: Command): string[] {
   if (code === "invalid_request")
     return [...qualifiedServiceAdvice(command), `(see mpreg ${wordsOf(command).join(" ")} --help)`];
   const qualified = code === "service_unknown" ? qualifiedServiceAdvice(command) : [];
-  if (qualified.length > 0) return qualified;
+  // `nameOf` has already searched the names, and says how to list them.
+  if (qualified.length > 0 || message.endsWith(" lists them")) return qualified;
   return remedyOf(code, message)
     .filter((sentence) => suits(sentence, command))
     .map((sentence) => forPasting(sentence, command));

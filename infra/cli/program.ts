@@ -368,10 +368,12 @@ function refuseOnWindows(command: Command): void {
 
 /** Adds help hints to usage errors, and stops commander from exiting with its own code 1. */
 function withHelp(command: Command, args: readonly string[]): Command {
+  // A user who has not typed the default subcommand may have meant another.
+  const isImplied = command.parent?.parent && !args.includes(command.name()) && /^\w/.test(args[1] ?? "");
   command
     .exitOverride()
     .showSuggestionAfterError(false)
-    .showHelpAfterError(`(see ${pathOf(command)} --help)`);
+    .showHelpAfterError(`(see ${pathOf(isImplied ? (command.parent as Command) : command)} --help)`);
   command.addHelpText("after", () => helpFooter(command));
   if (command.parent && command.commands.length > 0)
     command.helpCommand("help [command]", "Show the help of a command.");

@@ -2,12 +2,20 @@
 import type { BodyOf } from "../../../client/typed.ts";
 import { type ApiCall, callOk, problemIn, type Target } from "../../base/api.ts";
 import { CommandError } from "../../base/errors.ts";
+import { suggestion } from "../parse-name.ts";
 
 export const LOOK_UP_WITHIN_MS = 4_000;
 
 /** Returns undefined if the edge refuses the call, or does not answer in time. */
 export function lookUp<R>(target: Target, made: ApiCall<R>, hub?: string): Promise<BodyOf<R> | undefined> {
   return callOk(target, made, { hub, timeoutMs: LOOK_UP_WITHIN_MS }).catch(() => undefined);
+}
+
+/** Returns a text such as " (did you mean checkout?)", or an empty one. */
+export async function similarService(target: Target, typed: string): Promise<string> {
+  const page = await lookUp(target, ({ api }) => api.services.$get({ query: { limit: "1000" } }));
+  const names = page?.services.map(({ name }) => name) ?? [];
+  return names.includes(typed) ? "" : suggestion(typed, names);
 }
 
 /** Adds a line to a refusal with one of these codes. `hint` is called only then, because it may need look-ups. */

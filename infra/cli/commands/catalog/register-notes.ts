@@ -6,15 +6,13 @@ import { sleep } from "../../../../lib/waits.ts";
 import type { Target } from "../../../base/api.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { progress } from "../../output.ts";
-import { suggestion } from "../../parse-name.ts";
 import { visibleLine } from "../../visible.ts";
-import { lookUp } from "../look-up.ts";
+import { lookUp, similarService } from "../look-up.ts";
 import { readinessOf } from "./last-copy.ts";
 import { type Registration, registeredAs } from "./register-guard.ts";
 
 const FIRST_CHECK_WITHIN_MS: DurationMs = 4_000;
 const POLL_MS: DurationMs = 100;
-const PAGE = "1000";
 
 /** Null stands for a check that has passed, and undefined for one that has no result yet. */
 type Failure = string | null | undefined;
@@ -82,8 +80,7 @@ export async function newServiceNotes(target: Target, sent: Registration): Promi
 
     const isNew = `note: ${service} is a new service in the namespace ${namespace}`;
     if (other) return [`${isNew}. The one in ${other.namespace} needs --namespace ${other.namespace}`];
-    const page = await lookUp(target, ({ api }) => api.services.$get({ query: { limit: PAGE } }));
-    const hint = suggestion(service, page?.services.map(({ name }) => name) ?? []);
+    const hint = await similarService(target, service);
     return hint ? [isNew + hint] : [];
   });
   return (await Promise.all(notes)).flat();

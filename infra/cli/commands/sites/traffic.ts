@@ -85,7 +85,7 @@ function trafficText(traffic: Traffic, subject: string | undefined, byStep: bool
   const isUnknown = subject !== undefined && isEmpty(traffic);
   const notes = [
     total.requests === 0
-      ? `no requests from ${minute(since)} to ${minute(until)}. Only requests to sites and to /proxy are counted`
+      ? `no requests from ${minute(since)} to ${minute(until)}. Only requests through mpreg.fetch, sites and /proxy are counted`
       : `${total.requests} requests from ${minute(since)} to ${minute(until)}. Visitors: ${from.join(", ")}`,
     ...(isUnknown
       ? [
