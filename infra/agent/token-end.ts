@@ -1,7 +1,8 @@
 /** Warns about a token that is about to expire, because the agent could then no longer report. */
-import { decodeJwt, type JWTPayload } from "jose";
+
 import { expiringFrom, LONGEST_WARNING_MS } from "../../hub-core/base/time/token-expiry.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { claimsOf } from "../base/token-claims.ts";
 import { type AgentContext, type AgentPart, stopped } from "./part.ts";
 
 const CHECK_EVERY_MS: DurationMs = 30_000;
@@ -44,7 +45,7 @@ function warningOf(token: string, end: Millis, { isFixed, cluster }: TokenUse, n
     ? "the cluster will lose its traffic soon after"
     : "the agent can then no longer read the catalog";
   // The new token must not allow more than the old one.
-  const { services } = claimsOf(token);
+  const { services } = claimsOf(token) ?? {};
   const role = cluster ? `agent --cluster ${cluster}${services ? ` --service '${services}'` : ""}` : "viewer";
   const command = `npx --no-install mpreg token --role ${role}${namespace ? ` --namespace ${namespace}` : ""} --expires 90d`;
   const advice = isFixed ? "Use a token_file that is renewed, or a long-lived token" : "Write a new one into its file";
@@ -59,20 +60,11 @@ export async function isSuperseded(used: string | null, token: AgentContext["tok
 }
 
 function reportedFrom(token: string): Millis {
-  const { iat } = claimsOf(token);
+  const { iat } = claimsOf(token) ?? {};
   return expiringFrom(iat === undefined ? null : iat * 1_000, endOf(token) ?? 0);
 }
 
 export function endOf(token: string): Millis | null {
-  const { exp } = claimsOf(token);
+  const { exp } = claimsOf(token) ?? {};
   return exp === undefined ? null : exp * 1_000;
-}
-
-function claimsOf(token: string): JWTPayload {
-  try {
-    return decodeJwt(token);
-  } catch {
-    // Leave it to the edge to reject a malformed token.
-    return {};
-  }
 }

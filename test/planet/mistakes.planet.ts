@@ -113,6 +113,17 @@ test("status names a service without a healthy cluster, whose dead copy can be r
   expect(await mpreg("clusters remove dead-1")).toMatchObject({ code: 0, stderr: "" });
 });
 
+test("the guards make no call that an agent's token may not make", async () => {
+  const token = (await mpreg("token --role agent --cluster mail-1")).stdout.trim();
+  expect(await register("mail-1", NOTHING_LISTENS, `--token ${token}`)).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/fails its first check|no check of mail-1 has failed yet/),
+  });
+  await register("mail-1", first, `--token ${token}`);
+  expect(await mpreg(`clusters remove mail-1 --yes --token ${token}`)).toMatchObject({ code: 0 });
+  expect(JSON.parse((await mpreg("audit --action refused --json")).stdout).entries).toEqual([]);
+});
+
 test("a cluster file's namespace comes before the folder's", async () => {
   const file = { id: "blog-1", namespace: "blog", endpoints: [first], services: [{ name: "blog" }] };
   await writeFile(join(planet.stateDir, "cluster.yaml"), JSON.stringify(file));

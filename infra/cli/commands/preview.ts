@@ -8,7 +8,7 @@ import { type Consent, guard } from "../guard.ts";
 import { print, progress, withProgress } from "../output.ts";
 import type { TargetOptions } from "../target.ts";
 import { consequencesText, warningLines } from "./consequences-text.ts";
-import { LOOK_UP_WITHIN_MS } from "./look-up.ts";
+import { LOOK_UP_WITHIN_MS, mayView } from "./look-up.ts";
 
 export interface PreviewOptions extends TargetOptions, Consent {
   readonly dryRun?: boolean;
@@ -52,6 +52,7 @@ export async function guardChange(
 
 /** Never throws, because a change must be possible while the hubs cannot simulate. */
 async function warningsAbout(target: Target, change: Supposition): Promise<Consequences["warnings"]> {
+  if (!mayView(target)) return [];
   try {
     // An older edge reports no warnings.
     return (await simulated(target, change, { timeoutMs: LOOK_UP_WITHIN_MS })).warnings ?? [];

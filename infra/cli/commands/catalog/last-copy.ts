@@ -5,7 +5,7 @@ import type { UseView } from "../../../../hub-core/services/traffic/answers.ts";
 import * as rule from "../../../../lib/last-copy.ts";
 import type { Target } from "../../../base/api.ts";
 import { progress } from "../../output.ts";
-import { lookUp } from "../look-up.ts";
+import { lookUp, mayView } from "../look-up.ts";
 
 const PAGE = "20";
 const MOST_SERVICES = 20;
@@ -40,12 +40,14 @@ async function isUnready(target: Target, cluster: Cluster): Promise<boolean> {
 
 /** The latest checks of a cluster, which only its own hub knows. */
 export async function readinessOf(target: Target, hub: string, id: string): Promise<UseView["readiness"]> {
+  if (!mayView(target)) return undefined;
   const query = { cluster: id, hubs: "own" } as const;
   const use = await lookUp(target, ({ api }) => api.traffic.use.$get({ query }), hub);
   return use?.views.find((view) => view.readiness)?.readiness;
 }
 
 export async function withOpenServices(target: Target, cluster: Cluster): Promise<Cluster> {
+  if (!mayView(target)) return cluster;
   const query = { namespace: cluster.namespace, clusters: "count" } as const;
   const list = await lookUp(target, ({ api }) => api.sites.$get({ query }));
   return rule.withOpenServices(cluster, list?.sites ?? []);

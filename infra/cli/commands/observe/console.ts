@@ -1,9 +1,9 @@
 /** `mpreg console`: prints or opens a sign-in link for the console. */
 import { spawn } from "node:child_process";
 import { type Command, Option } from "commander";
-import { decodeJwt } from "jose";
 import { CommandError } from "../../../base/errors.ts";
 import { ROLES, type Role } from "../../../base/runtime/tokens.ts";
+import { claimsOf } from "../../../base/token-claims.ts";
 import { print, progress } from "../../output.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 
@@ -31,12 +31,7 @@ export function consoleCommand(command: Command): Command {
 }
 
 function hasExpired(token: string): boolean {
-  try {
-    return (decodeJwt(token).exp ?? Infinity) * 1_000 <= Date.now();
-  } catch {
-    // Only the edge can judge an opaque token.
-    return false;
-  }
+  return (claimsOf(token)?.exp ?? Infinity) * 1_000 <= Date.now();
 }
 
 /** The token goes in the URL fragment, which browsers never send to a server. */

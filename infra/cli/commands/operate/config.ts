@@ -27,7 +27,7 @@ import {
 import { mpregLine } from "../../shell.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
-import { lookUp } from "../look-up.ts";
+import { hasOnlyRole, lookUp } from "../look-up.ts";
 import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { shortValue } from "../values.ts";
 import { PROPOSAL_TIMEOUT, settingLosses } from "./setting-losses.ts";
@@ -118,7 +118,7 @@ async function inForce(target: Target, name: string): Promise<Partial<Pick<Setti
   const input = { param: { key: CONFIG_KEY }, query: { consistency: "stale" } } as const;
   const [stored, reported] = await Promise.all([
     lookUp(target, ({ api }) => api.state[":key{[^]+}"].$get(input)),
-    lookUp(target, ({ admin }) => admin.config.$get()),
+    hasOnlyRole(target, "viewer") ? undefined : lookUp(target, ({ admin }) => admin.config.$get()),
   ]);
   const value = name.split(".").reduce<unknown>((each, part) => entriesOf(each)[part], stored?.value);
   if (value !== undefined) return { value, source: "agreed" };

@@ -1,12 +1,13 @@
 /** `mpreg token revoke`, `unrevoke` and `revocations`: manage revoked tokens. */
 import type { Command } from "commander";
-import { decodeJwt, type JWTPayload } from "jose";
+import type { JWTPayload } from "jose";
 import type { Revocation } from "../../../../client/answers.ts";
 import { comparedName, storedName } from "../../../../hub-core/base/input/token-name.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import { callOk, segment, type Target } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
 import { quoted } from "../../../base/quoted.ts";
+import { claimsOf } from "../../../base/token-claims.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
 import { firstOf, table } from "../../table.ts";
@@ -155,13 +156,4 @@ export function named(typed: string | undefined, subject: string | undefined): O
 /** Distinguishes a JWT from a token id. Every JWT starts with `eyJ`, the encoding of `{"`. */
 function isWhole(typed: string | undefined): boolean {
   return /\beyJ[^.]*\./.test(typed ?? "");
-}
-
-/** Returns null for a malformed token. */
-function claimsOf(token: string): JWTPayload | null {
-  try {
-    return decodeJwt(token);
-  } catch {
-    return null;
-  }
 }
