@@ -6,7 +6,8 @@ export interface OfferedService {
   readonly capacity?: number;
 }
 
-export const SERVICE_FORM = "name, name@version, name:capacity or name@version:capacity, as in orders@2.1.0:500";
+export const SERVICE_FORM =
+  "name, name@version, name:capacity or name@version:capacity with a capacity of 1 or more, as in orders@2.1.0:500";
 
 /** Parses `NAME[@VERSION][:CAPACITY]`. Returns null for invalid syntax. An omitted capacity means unlimited. */
 export function offeredService(text: string): OfferedService | null {

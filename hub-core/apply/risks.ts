@@ -106,9 +106,15 @@ export function judge(edit: Edit): Judgement {
     return doubt ? [{ service, hosts: hostsIn(inflows), ...doubt, fallback: others }] : [];
   });
   const ofSites = new Set(flows.map(({ to }) => to));
-  const otherRisks = [...now].flatMap(([service, servers]): Risk[] => {
+  // A declared cluster replaces the registered one with its id, whose services the file may not name.
+  const replaced = wanted.records.flatMap(({ clusterId }) => catalog.cluster(clusterId)?.record.services ?? []);
+  const unnamed = [...new Set(replaced.map(({ name }) => name))].filter((name) => !now.has(name));
+  const unnamedIn = (view: Catalog): Outlook =>
+    outlookOf({ catalog: view, splits: edit.splits, activeOf: () => undefined }, wanted.declaration.namespace, unnamed);
+  const remaining = new Map([...after, ...unnamedIn(next)]);
+  const otherRisks = [...now, ...unnamedIn(catalog)].flatMap(([service, servers]): Risk[] => {
     if (ofSites.has(service) || !isServed(servers)) return [];
-    const left = after.get(service) ?? [];
+    const left = remaining.get(service) ?? [];
     const doubt = doubtAbout(left, targets.get(service), catalog, changesHost(edit, service));
     return doubt ? [{ service, hosts: [], ...doubt, ...(left.length === 0 && { reasons: [] }), fallback: [] }] : [];
   });

@@ -42,7 +42,11 @@ const GUARDED: Record<string, readonly [loss: string, file: string, title: strin
   "maintenance on": ["the site's other hosts", `${COMMANDS}/sites/maintenance.test.ts`, "maintenance on is guarded"],
   "dns pause": ["the removal of a dead address", `${COMMANDS}/sites/dns.test.ts`, "dns pause and resume are guarded"],
   "dns resume": ["records edited by hand", `${COMMANDS}/sites/dns.test.ts`, "dns pause and resume are guarded"],
-  "token revoke": ["the tokens of others", `${COMMANDS}/setup/revocations.test.ts`, "token revoke --subject is"],
+  "token revoke": [
+    "the tokens of others, or the agent of a last copy",
+    `${COMMANDS}/setup/revocations.test.ts`,
+    "token revoke --subject is",
+  ],
   drain: ["the hub of some clusters", HUBS, "drain and shutdown guard clusters"],
   shutdown: ["the last hubs, or a region's keys", HUBS, "shutdown guards the last hubs"],
   "regions remove": ["hubs, keys and heartbeats", HUBS, "regions remove names the hubs"],

@@ -74,6 +74,7 @@ test.each(["drain web-1", "drain web-1 --wait", "remove web-1"])("clusters %s ke
 test.each([
   ["--namespace default", "would move to the namespace default"],
   ["--check /helth", "HTTP 404"],
+  ['--check {"path":"/health","status":204}', "expected 204"],
   ["--place Tokyo --endpoint", "would lose its endpoint"],
 ])("register with %s does not replace the last copy", async (flags, reason) => {
   const isCopy = flags.endsWith("--endpoint");
@@ -86,6 +87,38 @@ test.each([
 test("register moves the last copy to an address that works without a question", async () => {
   expect(await register("web-1", NOTHING_LISTENS)).toEqual(REFUSED);
   expect(await register("web-1", second)).toMatchObject({ code: 0, stderr: "" });
+});
+
+test("a check at another server hides no dead endpoint", async () => {
+  const moved = await register("web-1", NOTHING_LISTENS, `--check ${second}/health`);
+  expect(moved).toEqual(REFUSED);
+  expect(moved.stderr).toContain(lacks("web"));
+  const added = await register("web-2", NOTHING_LISTENS, `--check ${second}/health`);
+  expect(added.stderr).toContain("the check of web-2 asks the server of web-1");
+  await planet.call(null, "/api/clusters/web-2", { method: "DELETE" });
+});
+
+test("a copy whose window is planned does not replace a removed one, and covers only a drain long before", async () => {
+  await register("web-2", first);
+  await mpreg("clusters maintenance web-2 --from 2h --for 1h");
+  const removed = await mpreg("clusters remove web-1");
+  expect(removed).toEqual(REFUSED);
+  expect(removed.stderr).toContain("web-2 does not count as healthy, because its maintenance window begins");
+  expect(await mpreg("clusters drain web-1")).toMatchObject({ code: 0 });
+  expect((await mpreg("clusters maintenance web-1 --end")).stderr).toContain("run mpreg clusters undrain web-1");
+  await mpreg("clusters undrain web-1");
+  await mpreg("clusters maintenance web-2 --from 5m --for 1h");
+  expect(await mpreg("clusters drain web-1")).toEqual(REFUSED);
+  expect(await mpreg("clusters remove web-2")).toMatchObject({ code: 0 });
+});
+
+test("apply asks before it gives the id of a registered last copy to another service", async () => {
+  const clusters = [{ id: "web-1", place: "Nairobi", endpoints: [second] }];
+  const file = { namespace: "shop", services: [{ name: "wbe", check: "/health", clusters }] };
+  await writeFile(join(planet.stateDir, "typo.yaml"), JSON.stringify(file));
+  const outcome = await mpreg("apply typo.yaml");
+  expect(outcome).toEqual(REFUSED);
+  expect(outcome.stderr).toContain(lacks("web"));
 });
 
 test("register reports a missing place, a similar service and a failed first check, and exits with 0", async () => {

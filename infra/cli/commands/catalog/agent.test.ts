@@ -37,6 +37,25 @@ test("a token that PowerShell wrote to a file is sent as it is meant", async () 
   server.close();
 });
 
+test("an agent that stops warns if its service has no other healthy cluster", async () => {
+  const seen: string[] = [];
+  const server = createServer(({ url = "" }, response) => {
+    seen.push(url);
+    const status = url.startsWith("/api/clusters?") ? 200 : 503;
+    response.writeHead(status, { "content-type": "application/json" }).end('{"clusters":[],"next_cursor":null}');
+  }).listen(0, "127.0.0.1");
+  await new Promise((listening) => server.once("listening", listening));
+  const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  // The handler of an earlier test's agent would take this signal for a second one, and exit.
+  process.removeAllListeners("SIGTERM");
+  void runAgent("eyJ.e30.c2ln", `http://127.0.0.1:${(server.address() as AddressInfo).port}`).catch(() => null);
+  await vi.waitFor(() => expect(seen).not.toEqual([]), 10_000);
+  process.emit("SIGTERM");
+  await vi.waitFor(() => expect(stderr.mock.calls.join()).toContain("no healthy cluster would be left"), 10_000);
+  stderr.mockRestore();
+  server.close().closeAllConnections();
+});
+
 test("a file without a usable token is named", async () => {
   await expect(runAgent("\r\n", "http://127.0.0.1:1")).rejects.toThrow("token.txt is empty");
   await expect(runAgent("eyJ.e30”", "http://127.0.0.1:1")).rejects.toThrow("contains a right double quotation mark");

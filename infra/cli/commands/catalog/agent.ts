@@ -8,6 +8,7 @@ import { REDACTED } from "../../../../hub-core/base/config/config-error.ts";
 import { formatError } from "../../../../hub-core/base/config/index.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import type { Coordinates } from "../../../../hub-core/base/types.ts";
+import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import { type ClusterFile, parseClusterFile } from "../../../../hub-core/services/files/cluster-file.ts";
 import { abandonedServices, isInUse } from "../../../../lib/losses.ts";
 import { Agent } from "../../../agent/agent.ts";
@@ -139,7 +140,11 @@ export async function runAgent(
   const note = place && placeNote(place);
   if (note) progress(note);
   onStopSignal(
-    () => stop.abort(),
+    () => {
+      // A supervisor expects the stop to begin at once, so the warning does not hold it up.
+      if (file) void warnOfLastCopy(context, file).catch(() => undefined);
+      stop.abort();
+    },
     () => process.exit(1),
     signals,
   );
@@ -198,6 +203,12 @@ async function guardTakeover(
   }
   const cause = `${clusterId} exists in the namespace ${before.namespace}, and this agent would replace it`;
   await guard([cause, ...losses], consent, "Keep that cluster's namespace and services, or choose another id");
+}
+
+async function warnOfLastCopy({ edges, token, namespace }: AgentContext, file: ClusterFile): Promise<void> {
+  const own = { cluster_id: file.clusterId, namespace: namespace ?? DEFAULT_NAMESPACE, services: file.services };
+  for (const loss of await lastCopyLosses({ url: edges[0] as string, token: await token() }, own))
+    progress(`warning: ${loss}, because its cluster leaves with this agent. To keep it served, start an agent again`);
 }
 
 async function readClusterFile(

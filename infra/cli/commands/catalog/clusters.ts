@@ -152,6 +152,10 @@ async function change(id: string, options: TargetOptions, write: Write): Promise
   const { target, input } = await find(id, options);
   const changed = await callOk(target, ({ api }) => write(api.clusters[":id"], input));
   for (const warning of changed.warnings ?? []) progress(`warning: ${warning}`);
+  if (changed.state === "draining")
+    progress(
+      `note: ${changed.cluster_id} stays drained. To end that, run mpreg clusters undrain ${changed.cluster_id}`,
+    );
   print(options.json, changed, () => clusterSummary(changed));
 }
 
@@ -204,9 +208,14 @@ async function drainToStop(target: Target, cluster: Cluster, options: WaitOption
 }
 
 /** Returns the losses of the services that have no other healthy cluster. */
-async function guardLoss(target: Target, cluster: Cluster, consent: Consent): Promise<readonly string[]> {
+async function guardLoss(
+  target: Target,
+  cluster: Cluster,
+  consent: Consent,
+  absentMs?: number,
+): Promise<readonly string[]> {
   const open = await withOpenServices(target, cluster);
-  const losses = await lastCopyLosses(target, open);
+  const losses = await lastCopyLosses(target, open, absentMs);
   await guardChange(target, suppositionOfLoss(open), consent, losses, "Start or repair another copy first");
   return losses;
 }
@@ -264,7 +273,7 @@ async function remove(id: string, options: TargetOptions & Consent): Promise<voi
   if (await changesWhileAbsent(id, options, (cluster, input) => cluster.$delete(input))) return;
   const { target, cluster, input } = await find(id, options);
   // The edge refuses to remove a declared cluster.
-  if (isInUse(cluster) && !cluster.declared) await guardLoss(target, cluster, options);
+  if (isInUse(cluster) && !cluster.declared) await guardLoss(target, cluster, options, Number.POSITIVE_INFINITY);
   await callOk(target, ({ api }) => api.clusters[":id"].$delete(input));
   const { cluster_id } = cluster;
   print(

@@ -11,20 +11,30 @@ const PAGE = "20";
 const MOST_SERVICES = 20;
 const MOST_ASKED = 3;
 const NEW_FOR_MS = 60_000;
+const SOON_MS = 15 * 60_000;
 
-/** A new cluster is passing until several checks have failed, so the hubs of a few other clusters are asked too. */
-export async function lastCopyLosses(target: Target, cluster: rule.Offering): Promise<string[]> {
-  const unready = new Set<string>();
+/**
+ * A new cluster is passing until several checks have failed, so the hubs of a few other clusters are asked too.
+ * A cluster whose maintenance window begins within `absentMs` does not count either.
+ */
+export async function lastCopyLosses(target: Target, cluster: rule.Offering, absentMs = SOON_MS): Promise<string[]> {
+  const unready = new Map<string, string>();
   const losses = await rule.lastCopyLosses(async (filter) => {
     const page = await pageOf(target, filter);
     const others = page?.clusters.filter(({ cluster_id }) => cluster_id !== cluster.cluster_id) ?? [];
-    if (!page || others.length > MOST_ASKED) return page;
-    await Promise.all(others.map(async (other) => (await isUnready(target, other)) && unready.add(other.cluster_id)));
+    if (!page) return page;
+    const examine = async (other: Cluster): Promise<void> => {
+      const { cluster_id: id, maintenance: window } = other;
+      if (window && Date.parse(window.starts_at) < Date.now() + absentMs && Date.parse(window.ends_at) > Date.now())
+        unready.set(id, `its maintenance window begins at ${window.starts_at}`);
+      else if (others.length <= MOST_ASKED && (await isUnready(target, other)))
+        unready.set(id, "it has not passed its last check");
+    };
+    await Promise.all(others.map(examine));
     return { ...page, clusters: others.filter(({ cluster_id }) => !unready.has(cluster_id)) };
   }, cluster);
   if (losses.length > 0)
-    for (const id of unready)
-      progress(`note: ${id} does not count as healthy, because it has not passed its last check`);
+    for (const [id, reason] of unready) progress(`note: ${id} does not count as healthy, because ${reason}`);
   return losses;
 }
 

@@ -106,22 +106,43 @@ async function hubPlaces(target: Target): Promise<Cluster["coordinates"][] | und
   return status?.hubs.map(({ coordinates }) => coordinates);
 }
 
-/** Tries the new address of a service's last healthy cluster from this machine, because a hub checks only what is registered. */
+/** Tries the new address or check of a service's last healthy cluster from this machine, because a hub checks only what is registered. */
 async function brokenMove(target: Target, before: Cluster, after: Registration): Promise<string[]> {
   const { state, cluster_id: id } = before;
-  const [old, next] = [triedUrls(before), triedUrls(after)];
-  const isWorking = state === "passing" || state === "warning";
-  if (!isWorking || next.length === 0 || next.some((url) => old.includes(url))) return [];
+  const isAllNew = (old: string[], next: string[]): boolean => !next.some((url) => old.includes(url));
+  const [checked, endpoints] = [checkedIn(after), endpointsOf(after)];
+  const isCheckNew = isAllNew(checkedIn(before), checked) || demandsOf(before) !== demandsOf(after);
+  // A check at another server says nothing about the endpoints.
+  const areUnchecked = isAllNew(checked.map(hostOf), endpoints.map(hostOf));
+  const toCheck = isCheckNew ? checked : [];
+  const toConnect = areUnchecked && isAllNew(endpointsOf(before), endpoints) ? endpoints : [];
+  if ((state !== "passing" && state !== "warning") || toCheck.length + toConnect.length === 0) return [];
   const losses = await lastCopyLosses(target, before);
   if (losses.length === 0) return [];
   const { check, checkConnection } = await import("../../../agent/check.ts");
-  const options = after.health_check && { ...after.health_check, timeout_ms: LOOK_UP_WITHIN_MS };
-  const results = await Promise.all(next.map((url) => (options ? check(url, options) : checkConnection(url))));
-  if (results.some(({ problem }) => problem === null)) return [];
-  return [`${id} works now, but would fail when tried from this machine: ${results[0]?.problem}`, ...losses];
+  const options = { ...after.health_check, timeout_ms: LOOK_UP_WITHIN_MS };
+  const trials = await Promise.all([
+    Promise.all(toCheck.map((url) => check(url, options))),
+    Promise.all(toConnect.map((url) => checkConnection(url))),
+  ]);
+  const [failure] = trials.flatMap((results) => (results.some(({ problem }) => problem === null) ? [] : results));
+  return failure ? [`${id} works now, but would fail when tried from this machine: ${failure.problem}`, ...losses] : [];
 }
 
-function triedUrls({ endpoints, health_check: check }: Cluster | Registration): string[] {
-  const urls = endpoints.map(({ url }) => url).filter((url) => !isTunnel(url));
-  return check ? [...checkedUrls(check.url, urls).keys()] : urls;
+function endpointsOf({ endpoints }: Cluster | Registration): string[] {
+  return endpoints.map(({ url }) => url).filter((url) => !isTunnel(url));
+}
+
+function checkedIn(cluster: Cluster | Registration): string[] {
+  const { health_check: check } = cluster;
+  return check ? [...checkedUrls(check.url, endpointsOf(cluster)).keys()] : [];
+}
+
+/** Headers are left out, because the edge hides their values. */
+function demandsOf({ health_check: check }: Cluster | Registration): string {
+  return JSON.stringify([check?.method ?? "GET", check?.host, [check?.status ?? []].flat(), check?.body_contains]);
+}
+
+export function hostOf(url: string): string {
+  return URL.parse(url)?.host ?? url;
 }

@@ -9,7 +9,7 @@ import { progress } from "../../output.ts";
 import { visibleLine } from "../../visible.ts";
 import { lookUp, similarService } from "../look-up.ts";
 import { readinessOf } from "./last-copy.ts";
-import { type Registration, registeredAs } from "./register-guard.ts";
+import { hostOf, type Registration, registeredAs } from "./register-guard.ts";
 
 const FIRST_CHECK_WITHIN_MS: DurationMs = 4_000;
 const POLL_MS: DurationMs = 100;
@@ -42,7 +42,9 @@ export async function reportFirstCheck(target: Target, hub: string, sending: Sen
   const open = before?.check_failing ? `${id} has not recovered yet` : `no check of ${id} has failed yet`;
   if (failure === undefined) progress(`note: ${open}. Look again with mpreg clusters check ${id}`);
   else if (failure !== null)
-    progress(`warning: ${id} fails its first check: ${visibleLine(failure)}\n${adviceFor(target, sent)}`);
+    progress(
+      `${before?.state === "draining" ? "note" : "warning"}: ${id} fails its first check: ${visibleLine(failure)}\n${adviceFor(target, sent)}`,
+    );
 }
 
 async function lastCheck(target: Target, hub: string, { sent, at, before }: Sending): Promise<Failure> {
@@ -73,9 +75,9 @@ export async function newServiceNotes(target: Target, sent: Registration): Promi
   const { namespace = DEFAULT_NAMESPACE } = sent;
   const notes = sent.services.map(async ({ name: service }) => {
     const offering = (query: { readonly namespace?: string }) =>
-      lookUp(target, ({ api }) => api.clusters.$get({ query: { ...query, service, limit: "1" } }));
+      lookUp(target, ({ api }) => api.clusters.$get({ query: { ...query, service, limit: "20" } }));
     const own = await offering({ namespace });
-    if (own?.clusters.length !== 0) return [];
+    if (own?.clusters.length !== 0) return borrowedCheck(sent, own?.clusters ?? []);
     const other = (await offering({}))?.clusters[0];
 
     const isNew = `note: ${service} is a new service in the namespace ${namespace}`;
@@ -83,5 +85,17 @@ export async function newServiceNotes(target: Target, sent: Registration): Promi
     const hint = await similarService(target, service);
     return hint ? [isNew + hint] : [];
   });
-  return (await Promise.all(notes)).flat();
+  return [...new Set((await Promise.all(notes)).flat())];
+}
+
+/** A command that is copied for a further cluster may still have the first one's check. */
+function borrowedCheck(sent: Registration, others: readonly Cluster[]): string[] {
+  const { cluster_id: id, health_check: check } = sent;
+  const isChecked = ({ endpoints }: Cluster | Registration): boolean =>
+    endpoints.some(({ url }) => check && hostOf(url) === hostOf(check.url));
+  const other = isChecked(sent) ? undefined : others.find(isChecked);
+  if (!other) return [];
+  return [
+    `warning: the check of ${id} asks the server of ${other.cluster_id}, so it passes while ${id} is down. Register it again with a path, such as --check /health`,
+  ];
 }

@@ -123,7 +123,7 @@ async function ownFederation({ stateDir, from }: RollingUpdateOptions): Promise<
   if (file === undefined || from !== undefined) return undefined;
   if (await readFederationState(stateDir)) {
     progress(
-      `using the local planet. For the regions on Cloudflare, run ${mpregLine(`rolling-update ${quoted(file)}`, stateDir)}`,
+      `using the local planet, which reads changes of its federation file only at mpreg start. For the regions on Cloudflare, run ${mpregLine(`rolling-update ${quoted(file)}`, stateDir)}`,
     );
     return undefined;
   }

@@ -49,3 +49,14 @@ test.each([
   const run = await runGuarded(edge, "token", "revoke", id);
   expect(run).toMatchObject({ hasWritten: true, messages: warning && expect.stringContaining(warning) });
 });
+
+test.each([
+  [[], false],
+  [[{ cluster_id: "web-2", services: [{ name: "web", healthy: true }], endpoints: [{ url: "http://b" }] }], true],
+])("token revoke is guarded for the agent of a service's last copy: %#", async (clusters, hasWritten) => {
+  const own = { cluster_id: "web-1", namespace: "shop", state: "passing", ttl_ms: 30_000, services: [{ name: "web" }] };
+  edge.says = ({ url }) => [200, url === "/api/clusters/web-1" ? own : { clusters, next_cursor: null }];
+  const token = `${new UnsecuredJWT({ jti: "j", clusters: ["web-1"] }).encode()}c2ln`;
+  const run = await runGuarded(edge, "token", "revoke", token);
+  expect(run).toMatchObject({ hasWritten, messages: hasWritten ? "" : expect.stringContaining("agent of web-1") });
+});

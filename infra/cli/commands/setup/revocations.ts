@@ -4,6 +4,7 @@ import type { JWTPayload } from "jose";
 import type { Revocation } from "../../../../client/answers.ts";
 import { comparedName, storedName } from "../../../../hub-core/base/input/token-name.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
+import { isInUse } from "../../../../lib/losses.ts";
 import { callOk, segment, type Target } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
 import { quoted } from "../../../base/quoted.ts";
@@ -12,6 +13,8 @@ import { type Consent, guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
 import { firstOf, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+import { lastCopyLosses } from "../catalog/last-copy.ts";
+import { registeredAs } from "../catalog/register-guard.ts";
 import { lookUp } from "../look-up.ts";
 
 interface RevokeOptions extends TargetOptions, Consent {
@@ -46,8 +49,10 @@ async function revoke(token: string | undefined, options: RevokeOptions): Promis
   const target = await resolveTarget(options, "admin");
   if (subject !== undefined)
     await guard(await subjectLosses(target, subject), options, "To revoke one token, give that token or its id");
+  else if (isWhole(token))
+    await guard(await agentLosses(target, token ?? ""), options, "Give that agent a new token first");
   // `mpreg token` gives each token a UUID, and the ids of other issuers are random too.
-  else if (!isWhole(token) && /^\D{1,16}$|@/.test(what.token_id ?? ""))
+  else if (/^\D{1,16}$|@/.test(what.token_id ?? ""))
     progress(
       `warning: ${what.token_id} looks like a name, but is read as the id of one token. For all tokens of that name, use --subject ${quoted(what.token_id ?? "")}`,
     );
@@ -81,6 +86,19 @@ async function subjectLosses(target: Target, typed: string): Promise<string[]> {
       ? [`the agent of the cluster ${subject} probably has such a token. That cluster would then lose its clients`]
       : []),
   ];
+}
+
+/** Hubs do not record which token an agent uses, so this asks only about a service's last healthy cluster. */
+async function agentLosses(target: Target, typed: string): Promise<string[]> {
+  const read = typedValue(typed, "token");
+  const { clusters } = (read.ok && claimsOf(read.value)) || {};
+  const ids = Array.isArray(clusters) ? clusters.slice(0, MOST_NAMED).map(String) : [];
+  const losses = ids.map(async (id) => {
+    const cluster = await registeredAs(target, id);
+    const lost = cluster?.ttl_ms && isInUse(cluster) ? await lastCopyLosses(target, cluster) : [];
+    return lost.map((loss) => `${loss}, if the agent of ${id} still uses this token`);
+  });
+  return (await Promise.all(losses)).flat();
 }
 
 async function unrevoke(id: string | undefined, options: RevokeOptions): Promise<void> {
