@@ -1,5 +1,11 @@
 /** Finds services without a healthy cluster. It reads only a few records, so it also works in a large catalog. */
 import { type NamedService, noClusterText } from "../hub-core/base/service-name.ts";
+import type { UseView } from "../hub-core/services/traffic/answers.ts";
+
+/** A drain is expected to end within this time. */
+const DRAIN_MS = 15 * 60_000;
+const MOST_ASKED = 3;
+const NEW_FOR_MS = 60_000;
 
 export interface Offering {
   readonly cluster_id: string;
@@ -8,6 +14,13 @@ export interface Offering {
 }
 
 interface Listed extends Pick<Offering, "cluster_id"> {
+  readonly hub_id: string;
+  readonly state_since_at: string;
+  readonly updated_at: string;
+  readonly age_ms: number;
+  readonly maintenance?: { readonly starts_at: string; readonly ends_at: string } | null | undefined;
+  readonly health_check?: unknown;
+  readonly failing_endpoints?: readonly unknown[] | undefined;
   readonly services: readonly { readonly name: string; readonly healthy: boolean }[];
   readonly vouched?: boolean;
   readonly endpoints: readonly { readonly url: string }[];
@@ -25,10 +38,63 @@ type ReadPage = (
   filter: NamedService & { readonly state: "passing" | "warning" },
 ) => Promise<{ readonly clusters: readonly Listed[]; readonly next_cursor: string | null } | undefined>;
 
-/** Names each of the cluster's services that has no other healthy cluster. */
-export async function lastCopyLosses(read: ReadPage, { cluster_id, namespace, services }: Offering): Promise<string[]> {
+export interface Reads {
+  readonly page: ReadPage;
+  /** The latest checks of a cluster, which only its own hub knows. Returns undefined if that fails. */
+  readonly readiness: (hub: string, cluster: string) => Promise<UseView["readiness"]>;
+}
+
+export type Absence = "for-a-while" | "for-good";
+
+export interface LastCopy {
+  /** Names each of the cluster's services that has no other healthy cluster. */
+  readonly losses: string[];
+  /** If there are losses, says why clusters that are listed as healthy have not counted. */
+  readonly notes: string[];
+}
+
+export async function lastCopy(reads: Reads, cluster: Offering, absence: Absence = "for-a-while"): Promise<LastCopy> {
+  const { cluster_id, namespace, services } = cluster;
+  const doubts = new Map<string, string>();
+  const readReliable: ReadPage = async (filter) => {
+    const page = await reads.page(filter);
+    const others = page?.clusters.filter((other) => other.cluster_id !== cluster_id) ?? [];
+    const examine = async (other: Listed): Promise<void> => {
+      if (hasWindowAhead(other, absence))
+        doubts.set(other.cluster_id, `its maintenance window begins at ${other.maintenance?.starts_at}`);
+      else if (others.length <= MOST_ASKED && (await isUnready(reads, other)))
+        doubts.set(other.cluster_id, "it has not passed its last check");
+    };
+    await Promise.all(others.map(examine));
+    return page && { ...page, clusters: others.filter((other) => !doubts.has(other.cluster_id)) };
+  };
   const names = services.map(({ name }) => ({ namespace, service: name }));
-  return (await withoutHealthy(read, names, cluster_id)).map(noClusterText);
+  const losses = (await withoutHealthy(readReliable, names)).map(noClusterText);
+  const notes = [...doubts].map(([id, doubt]) => `${id} does not count as healthy, because ${doubt}`);
+  return { losses, notes: losses.length > 0 ? notes : [] };
+}
+
+/** The caller's own clock may be wrong. */
+export function hubTimeOf({ updated_at, age_ms }: Pick<Listed, "updated_at" | "age_ms">): number {
+  return Date.parse(updated_at) + age_ms;
+}
+
+function hasWindowAhead(cluster: Listed, absence: Absence): boolean {
+  const { maintenance: window } = cluster;
+  const now = hubTimeOf(cluster);
+  if (!window || Date.parse(window.ends_at) <= now) return false;
+  return absence === "for-good" || Date.parse(window.starts_at) < now + DRAIN_MS;
+}
+
+/** A new cluster is passing until several checks have failed, so its hub is asked. */
+async function isUnready(reads: Reads, cluster: Listed): Promise<boolean> {
+  const { cluster_id, hub_id, health_check, failing_endpoints = [], state_since_at } = cluster;
+  // The other endpoints of such a cluster work.
+  if (!health_check || failing_endpoints.length > 0) return false;
+  const readiness = await reads.readiness(hub_id, cluster_id);
+  // A hub that has restarted has no result for any cluster, so a missing one counts only against a new cluster.
+  const isNew = hubTimeOf(cluster) - Date.parse(state_since_at) < NEW_FOR_MS;
+  return Boolean(readiness?.failed_check ?? (isNew && readiness?.fault));
 }
 
 /** Leaves out the services whose sites are all in maintenance. `sites` are those of the cluster's namespace. */
@@ -40,14 +106,10 @@ export function withOpenServices<Cluster extends Offering>(cluster: Cluster, sit
   return { ...cluster, services: cluster.services.filter((service) => !isClosed(service)) };
 }
 
-/** The services that have no healthy cluster, apart from the one named `except`. */
-export async function withoutHealthy(
-  read: ReadPage,
-  all: readonly NamedService[],
-  except?: string,
-): Promise<NamedService[]> {
+/** The services that have no healthy cluster. */
+export async function withoutHealthy(read: ReadPage, all: readonly NamedService[]): Promise<NamedService[]> {
   const found = all.map(async (name) => {
-    const counts = (cluster: Listed): boolean => cluster.cluster_id !== except && isHealthyFor(cluster, name.service);
+    const counts = (cluster: Listed): boolean => isHealthyFor(cluster, name.service);
     for (const state of ["passing", "warning"] as const) {
       const page = await read({ ...name, state });
       // Only a complete list shows that there is none.

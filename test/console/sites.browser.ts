@@ -191,6 +191,21 @@ test("replacing, draining or removing the last healthy cluster needs a second st
   await rowOf("Clusters", "pay-1").waitFor({ state: "detached" });
 });
 
+test("a copy whose maintenance window is planned covers a drain long before, but no removal", async () => {
+  const dialog = page.getByRole("dialog");
+  for (const id of ["tax-1", "tax-2"])
+    await planet.mpregJson("register", "--id", id, "--service", "tax", "--endpoint", payUrl);
+  await planet.mpregJson("clusters", "maintenance", "tax-2", "--from", "2h", "--for", "1h");
+  await visitor.open("services", planet.state.tokens.operator);
+  await act("Drain", "tax-1");
+  await act("Undrain", "tax-1");
+  await page.getByRole("button", { name: "Remove tax-1", exact: true }).click();
+  await dialog.getByText("tax-2 does not count as healthy, because its maintenance window begins").waitFor();
+  expect(await dialog.getByRole("button", { name: "Remove" }).isDisabled()).toBe(true);
+  await dialog.getByRole("button", { name: "Cancel" }).click();
+  for (const id of ["tax-1", "tax-2"]) await planet.mpregJson("clusters", "remove", id);
+});
+
 test("maintenance first shows which clients would move, and starts only when it is confirmed", async () => {
   await visitor.open("cluster?id=web-dublin", planet.state.tokens.operator);
   await visitFrom("eu-west");

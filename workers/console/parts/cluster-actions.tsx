@@ -3,6 +3,7 @@ import { useSignal } from "@preact/signals";
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import type { Consequences } from "../../../hub-core/services/what-if/index.ts";
+import { hubTimeOf } from "../../../lib/last-copy.ts";
 import { suppositionOfLoss } from "../../../lib/losses.ts";
 import { answer, api, type Cluster, troubleOf } from "../api.ts";
 import { lossesWithout } from "../cluster-losses.ts";
@@ -132,7 +133,7 @@ const returns = (kind: ClusterAction): boolean => kind === "Undrain" || kind ===
 async function previewOf(kind: ClusterAction, cluster: Cluster): Promise<Preview> {
   const simulated = simulate(kind, cluster);
   const [losses, result] = await Promise.all([
-    returns(kind) ? [] : lossesWithout(cluster, simulated),
+    returns(kind) ? [] : lossesWithout(cluster, kind === "Remove" ? "for-good" : "for-a-while", simulated),
     simulated.then(
       (consequences) => ({ consequences }),
       (error) => ({ failure: troubleOf(error).detail }),
@@ -163,8 +164,7 @@ async function perform(kind: ClusterAction, cluster: Cluster, minutes: number): 
     case "End maintenance":
       return answer(maintenance.$delete(request));
     case "Start maintenance": {
-      // This is the hub's time, because the browser's clock may be wrong.
-      const now = Date.parse(cluster.updated_at) + cluster.age_ms;
+      const now = hubTimeOf(cluster);
       const json = { starts_at: new Date(now).toISOString(), ends_at: new Date(now + minutes * 60_000).toISOString() };
       return answer(maintenance.$post({ ...request, json }));
     }

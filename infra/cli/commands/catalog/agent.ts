@@ -190,7 +190,7 @@ async function guardTakeover(
   const before = await registeredAs(target, clusterId);
   if (!before || before.declared || !isInUse(before)) return;
   const services = abandonedServices(before, registration);
-  const losses = await lastCopyLosses(target, { ...before, services });
+  const losses = await lastCopyLosses(target, { ...before, services }, "for-good");
   if (losses.length === 0) {
     // Only a cluster with a ttl may have had an agent before.
     const later = before.ttl_ms ? [] : await lastCopyLosses(target, before);

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import type { Cluster } from "../../../../client/answers.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
+import type { Absence } from "../../../../lib/last-copy.ts";
 import { isInUse, suppositionOfLoss } from "../../../../lib/losses.ts";
 import { call, callOk, type InputOf, segment, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
@@ -212,10 +213,10 @@ async function guardLoss(
   target: Target,
   cluster: Cluster,
   consent: Consent,
-  absentMs?: number,
+  absence?: Absence,
 ): Promise<readonly string[]> {
   const open = await withOpenServices(target, cluster);
-  const losses = await lastCopyLosses(target, open, absentMs);
+  const losses = await lastCopyLosses(target, open, absence);
   await guardChange(target, suppositionOfLoss(open), consent, losses, "Start or repair another copy first");
   return losses;
 }
@@ -273,7 +274,7 @@ async function remove(id: string, options: TargetOptions & Consent): Promise<voi
   if (await changesWhileAbsent(id, options, (cluster, input) => cluster.$delete(input))) return;
   const { target, cluster, input } = await find(id, options);
   // The edge refuses to remove a declared cluster.
-  if (isInUse(cluster) && !cluster.declared) await guardLoss(target, cluster, options, Number.POSITIVE_INFINITY);
+  if (isInUse(cluster) && !cluster.declared) await guardLoss(target, cluster, options, "for-good");
   await callOk(target, ({ api }) => api.clusters[":id"].$delete(input));
   const { cluster_id } = cluster;
   print(

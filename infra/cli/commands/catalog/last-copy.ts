@@ -9,43 +9,20 @@ import { lookUp, mayView } from "../look-up.ts";
 
 const PAGE = "20";
 const MOST_SERVICES = 20;
-const MOST_ASKED = 3;
-const NEW_FOR_MS = 60_000;
-const SOON_MS = 15 * 60_000;
 
-/**
- * A new cluster is passing until several checks have failed, so the hubs of a few other clusters are asked too.
- * A cluster whose maintenance window begins within `absentMs` does not count either.
- */
-export async function lastCopyLosses(target: Target, cluster: rule.Offering, absentMs = SOON_MS): Promise<string[]> {
-  const unready = new Map<string, string>();
-  const losses = await rule.lastCopyLosses(async (filter) => {
-    const page = await pageOf(target, filter);
-    const others = page?.clusters.filter(({ cluster_id }) => cluster_id !== cluster.cluster_id) ?? [];
-    if (!page) return page;
-    const examine = async (other: Cluster): Promise<void> => {
-      const { cluster_id: id, maintenance: window } = other;
-      if (window && Date.parse(window.starts_at) < Date.now() + absentMs && Date.parse(window.ends_at) > Date.now())
-        unready.set(id, `its maintenance window begins at ${window.starts_at}`);
-      else if (others.length <= MOST_ASKED && (await isUnready(target, other)))
-        unready.set(id, "it has not passed its last check");
-    };
-    await Promise.all(others.map(examine));
-    return { ...page, clusters: others.filter(({ cluster_id }) => !unready.has(cluster_id)) };
-  }, cluster);
-  if (losses.length > 0)
-    for (const [id, reason] of unready) progress(`note: ${id} does not count as healthy, because ${reason}`);
+/** Names each of the cluster's services that has no other healthy cluster. */
+export async function lastCopyLosses(
+  target: Target,
+  cluster: rule.Offering,
+  absence?: rule.Absence,
+): Promise<string[]> {
+  const reads: rule.Reads = {
+    page: (filter) => pageOf(target, filter),
+    readiness: (hub, id) => readinessOf(target, hub, id),
+  };
+  const { losses, notes } = await rule.lastCopy(reads, cluster, absence);
+  for (const note of notes) progress(`note: ${note}`);
   return losses;
-}
-
-async function isUnready(target: Target, cluster: Cluster): Promise<boolean> {
-  const { cluster_id, hub_id, health_check, failing_endpoints = [], state_since_at, updated_at, age_ms } = cluster;
-  // The other endpoints of such a cluster work.
-  if (!health_check || failing_endpoints.length > 0) return false;
-  const readiness = await readinessOf(target, hub_id, cluster_id);
-  // A hub that has restarted has no result for any cluster, so a missing one counts only against a new cluster.
-  const isNew = Date.parse(updated_at) + age_ms - Date.parse(state_since_at) < NEW_FOR_MS;
-  return Boolean(readiness?.failed_check ?? (isNew && readiness?.fault));
 }
 
 /** The latest checks of a cluster, which only its own hub knows. */

@@ -57,7 +57,7 @@ export async function guardRegistration(
   const abandoned = isInUse(before) ? abandonedServices(before, after) : [];
   const losses = await Promise.all([
     replacementLosses(before, after, after.coordinates || after.region ? undefined : await hubPlaces(target)),
-    lastCopyLosses(target, { ...before, services: abandoned }),
+    lastCopyLosses(target, { ...before, services: abandoned }, "for-good"),
     brokenMove(target, before, after),
     missingHeartbeats(target, before, after),
     wrong,

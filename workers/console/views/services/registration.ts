@@ -49,6 +49,6 @@ export async function lossesOf(before: Cluster, after: Registration): Promise<st
   return [
     `The cluster ${before.cluster_id} at ${addresses} would be replaced. To keep it, choose another id`,
     ...replacementLosses(before, { ...after, health_check: after.check }),
-    ...(await lossesWithout({ ...before, services: abandonedServices(before, after) })),
+    ...(await lossesWithout({ ...before, services: abandonedServices(before, after) }, "for-good")),
   ];
 }
