@@ -24,6 +24,8 @@ export const PROGRAMS = {
 
 export type Program = keyof typeof PROGRAMS;
 
+export const DEFAULT_TOPOLOGY = join(ROOT, "infra/topologies/planet.yaml");
+
 export const DIST = join(ROOT, "dist");
 
 /** Holds the builds of a clone until their sources change. */

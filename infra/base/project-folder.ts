@@ -3,9 +3,8 @@
  * their meaning. It reaches the project's own files through `inProject`.
  */
 import { existsSync } from "node:fs";
-import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { ancestorsOf, realPath, statOf } from "./wrangler/folders.ts";
+import { ancestorsOf, homeFolder, realPath, statOf } from "./wrangler/folders.ts";
 
 let folder = ".";
 
@@ -24,12 +23,12 @@ export function setProjectFolder(path: string): void {
  * because a project's files choose where tokens go.
  */
 export function nearestFolderWith(names: readonly string[]): string | undefined {
-  const home = realPath(homedir());
+  const home = homeFolder();
   let path = ".";
   for (const each of ancestorsOf(realPath("."))) {
     if (names.some((name) => existsSync(join(each, name)))) return path;
     const parent = dirname(each);
-    if (existsSync(join(each, ".git")) || [each, parent].includes(home) || !isOwnFolder(parent)) break;
+    if (existsSync(join(each, ".git")) || home === each || home === parent || !isOwnFolder(parent)) break;
     path = join(path, "..");
   }
   return undefined;

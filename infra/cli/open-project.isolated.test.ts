@@ -1,7 +1,8 @@
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { syncBuiltinESMExports } from "node:module";
+import os, { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { ROOT } from "../base/layout.ts";
 import { inProject, setProjectFolder } from "../base/project-folder.ts";
 import { deployable } from "../deploy/deployable.ts";
@@ -112,13 +113,29 @@ test("the search enters neither the home folder nor a folder that everyone may w
   expect(await commandNamespace()).toBeUndefined();
 });
 
-test("a running planet is found without a federation file, but start does not join it", async () => {
+test("a user without a home folder finds the project", async () => {
+  const homedir = vi.spyOn(os, "homedir").mockImplementation(() => {
+    throw new Error("uv_os_homedir returned ENOENT");
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    homedir.mockRestore();
+    syncBuiltinESMExports();
+  });
+  expect(await commandNamespace()).toBe("shop");
+  expect(homedir).toHaveBeenCalled();
+});
+
+test("a running planet is found without a federation file, but start and plan --write stay in their folder", async () => {
   write({ "clone/.mpreg/federation.json": "{}", "clone/src/a.ts": "" });
   process.chdir(join(top, "clone/src"));
-  await openProject(["start"]);
+  for (const line of ["start", "plan --write", "deploy", "destroy"]) await openProject(line.split(" "));
   expect(inProject()).toBe(".");
-  await openProject(["status"]);
-  expect(inProject()).toBe("..");
+  for (const name of ["status", "rolling-update"]) {
+    setProjectFolder(".");
+    await openProject([name]);
+    expect(inProject()).toBe("..");
+  }
 });
 
 test("broken secrets above do not stop a script that names its edge", async () => {

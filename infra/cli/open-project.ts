@@ -42,7 +42,10 @@ function signsWithOwnKey([name, second = "issue"]: readonly string[]): boolean {
 
 /** Another federation must get neither the project's keys nor its state and wrangler files. */
 async function meansProject(args: readonly string[], folder: string): Promise<boolean> {
-  return args[0] === "start" ? existsSync(join(folder, FEDERATION_FILE)) : !(await hasOperands(args));
+  const [name] = args;
+  // A folder that only has a running planet is no project to deploy, but that planet can be updated.
+  if (name !== "rolling-update" && !existsSync(join(folder, FEDERATION_FILE))) return false;
+  return name === "start" || !(await hasOperands(args));
 }
 
 async function hasOperands([name = "", ...args]: readonly string[]): Promise<boolean> {

@@ -1,8 +1,7 @@
 import { join } from "node:path";
 import { parse, type TomlTable } from "smol-toml";
 import { expect, test } from "vitest";
-import { ROOT } from "../base/layout.ts";
-import { DEFAULT_TOPOLOGY } from "../local/topology.ts";
+import { DEFAULT_TOPOLOGY, ROOT } from "../base/layout.ts";
 import { readDeployable } from "./deployable.ts";
 import { hostsIn, renderSiteConfig, siteSettings } from "./site-script.ts";
 import { renderWranglerToml } from "./wrangler-toml.ts";

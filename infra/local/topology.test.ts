@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { DEFAULT_TOPOLOGY, loadTopology, regionPairsOf } from "./topology.ts";
+import { DEFAULT_TOPOLOGY } from "../base/layout.ts";
+import { loadTopology, regionPairsOf } from "./topology.ts";
 
 const planet = await loadTopology(DEFAULT_TOPOLOGY);
 

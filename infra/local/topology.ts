@@ -1,5 +1,4 @@
 /** The federation file of a local planet, and the distances between its regions. */
-import { join } from "node:path";
 import { LABEL_NAMES } from "../../hub-core/base/cluster-labels.ts";
 import {
   type ConfigError,
@@ -11,11 +10,8 @@ import {
 } from "../../hub-core/base/config/index.ts";
 import { roundTripMs } from "../../hub-core/base/config/round-trips.ts";
 import { idSchema, tagSchema, versionSchema } from "../../hub-core/base/input/schemas.ts";
-import { ROOT } from "../base/layout.ts";
 import { readText, UnusablePath } from "../base/runtime/files.ts";
 import { withoutKeys } from "../base/runtime/secrets.ts";
-
-export const DEFAULT_TOPOLOGY = join(ROOT, "infra/topologies/planet.yaml");
 
 /** An ordered pair of regions and the round-trip time between them. */
 export interface RegionPair {

@@ -1,5 +1,6 @@
 /** Compares and walks folders. A folder that cannot be read counts as empty, because wrangler cannot read it either. */
 import { type Dirent, readdirSync, realpathSync, type Stats, statSync } from "node:fs";
+import { homedir } from "node:os";
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 
 /** Resolves links, and the letter case where the file system ignores it. The end of the path need not exist yet. */
@@ -9,6 +10,15 @@ export function realPath(path: string): string {
     return realpathSync.native(absolute);
   } catch {
     return dirname(absolute) === absolute ? absolute : join(realPath(dirname(absolute)), basename(absolute));
+  }
+}
+
+/** Undefined if there is none, as for the user of a container or of a service. */
+export function homeFolder(): string | undefined {
+  try {
+    return realPath(homedir());
+  } catch {
+    return undefined;
   }
 }
 

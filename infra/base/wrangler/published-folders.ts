@@ -1,8 +1,8 @@
 /** Finds the folders whose files wrangler would publish, by the configurations of the Workers nearby. */
 import { existsSync, readFileSync } from "node:fs";
-import { homedir, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
-import { ancestorsOf, entriesOf, pathWithin, realPath, statOf } from "./folders.ts";
+import { ancestorsOf, entriesOf, homeFolder, pathWithin, realPath, statOf } from "./folders.ts";
 import { foldersInProgram, foldersInScripts, foldersInSettings, type NamedFolder } from "./named-folders.ts";
 
 export interface PublishedFolder extends NamedFolder {
@@ -58,12 +58,7 @@ function foldersAround(starts: readonly string[]): Set<string> {
 }
 
 function sharedFolders(): string[] {
-  try {
-    return [homedir(), tmpdir()].map(realPath);
-  } catch {
-    // The user of a container or of a service may have no home folder.
-    return [realPath(tmpdir())];
-  }
+  return [homeFolder(), realPath(tmpdir())].filter((folder) => folder !== undefined);
 }
 
 function isProject(folder: string): boolean {

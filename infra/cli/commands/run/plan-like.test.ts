@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { type ClusterShape, ORDINARY } from "../../../../hub-core/services/files/cluster-shape.ts";
+import { DEFAULT_TOPOLOGY } from "../../../base/layout.ts";
 import { expectedBill } from "../../../deploy/bill/expected-bill.ts";
 import { readDeployable } from "../../../deploy/deployable.ts";
 import { expectedMemory, spaceWarnings } from "../../../deploy/expected-memory.ts";
-import { DEFAULT_TOPOLOGY } from "../../../local/topology.ts";
 import { shapeIn } from "./plan-like.ts";
 
 const { federation } = await readDeployable(DEFAULT_TOPOLOGY);

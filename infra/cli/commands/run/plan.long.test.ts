@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { DEFAULT_TOPOLOGY } from "../../../local/topology.ts";
+import { DEFAULT_TOPOLOGY } from "../../../base/layout.ts";
 
 const run = promisify(execFile);
 const COMMAND = join(import.meta.dirname, "../../../bin/mpreg.js");

@@ -1,9 +1,11 @@
 /** `mpreg plan`: what would be deployed, what is missing for it, and its monthly bill. */
+
 import { existsSync } from "node:fs";
 import { basename, relative, resolve } from "node:path";
 import { type Command, Option } from "commander";
 import { type Federation, missingHintWarnings } from "../../../../hub-core/base/config/index.ts";
 import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
+import { DEFAULT_TOPOLOGY } from "../../../base/layout.ts";
 import { counted } from "../../../base/plural.ts";
 import { quoted } from "../../../base/quoted.ts";
 import type { CachedReads } from "../../../deploy/bill/cached-reads.ts";
@@ -25,7 +27,7 @@ import {
   writeRepositoryFiles,
 } from "../../../deploy/repository-files.ts";
 import { DEFAULT_STATE_DIR } from "../../../local/federation-state.ts";
-import { DEFAULT_TOPOLOGY, InvalidTopology } from "../../../local/topology.ts";
+import { InvalidTopology } from "../../../local/topology.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
 import { decimal, wholeNumber } from "../../parse-number.ts";
