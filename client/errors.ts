@@ -127,7 +127,7 @@ export function problemIn({ status, text }: { readonly status: number; readonly 
     // The body is not JSON, so it does not come from an edge.
   }
   const detail = NOT_RUNNING.test(text)
-    ? `${NOT_RUNNING.exec(text)}: run wrangler dev with -c wrangler.federation.json too`
+    ? `${NOT_RUNNING.exec(text)}: run wrangler dev with -c wrangler.mpreg.toml too`
     : text.includes("error code: 1042")
       ? "Cloudflare lets no Worker fetch another Worker of its zone (error 1042): use connect({ binding })"
       : "the response did not come from an MPREG edge";

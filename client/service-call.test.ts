@@ -192,7 +192,7 @@ test.each([
 test("a binding whose federation is not running says how to run it", async () => {
   const fetch = async () => errorPage(503, 'Worker "mpreg-eu-west" not found. Make sure it is running locally.');
   const mpreg = connect({ binding: { fetch }, attempts: 1 });
-  const advice = 'Worker "mpreg-eu-west" not found: run wrangler dev with -c wrangler.federation.json too';
+  const advice = 'Worker "mpreg-eu-west" not found: run wrangler dev with -c wrangler.mpreg.toml too';
   await expect(mpreg.state.get("k")).rejects.toThrow(advice);
   const response = await mpreg.fetch("shop", new Request("https://shop.test/"));
   expect([response.status, await response.text()]).toEqual([503, advice]);

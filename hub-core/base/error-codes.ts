@@ -334,7 +334,8 @@ export const ERROR_CODES = {
     status: [409],
     retry: "futile",
     cause: "A host overlaps with that of another namespace, or is an edge's address.",
-    remedy: "Choose another host, or remove it from the other namespace first.",
+    remedy:
+      "Choose another host. To move a site, first apply the other namespace's file without the site and its clusters. Its visitors get 404 until your next apply.",
   },
   hub_left: {
     status: [503],

@@ -121,7 +121,7 @@ export const MISSING_ARGUMENTS: Readonly<Record<string, string>> = {
   "mpreg status":
     "It shows the whole federation. For one part, run mpreg services show NAME or mpreg clusters show ID.",
   "mpreg stop":
-    "It stops the whole federation on this machine. To take a copy out of service, run mpreg clusters drain ID.",
+    "It stops the whole federation on this machine. For a copy of a service, run mpreg clusters drain ID. For a region or a hub, run mpreg shutdown NAME.",
   "mpreg start":
     "It starts a whole federation, whose file follows --topology. To put a copy back into service, run mpreg clusters undrain ID.",
 };

@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import os, { tmpdir } from "node:os";
@@ -10,7 +11,7 @@ import { wranglerFolder } from "../deploy/repository-files.ts";
 import { testEdge } from "./commands/edge.test-helper.ts";
 import { openProject } from "./open-project.ts";
 import { programFor } from "./program.ts";
-import { commandNamespace, defaultStateDir, nearbyProjectAdvice, projectSites } from "./project.ts";
+import { commandNamespace, defaultStateDir, nearbyProjectAdvice, projectSites, runsWranglerDev } from "./project.ts";
 
 const PLAIN = readFileSync(join(ROOT, "infra/topologies/three-regions.yaml"), "utf8");
 const SHOP = `${PLAIN}commands: { namespace: shop }\n`;
@@ -111,6 +112,14 @@ test("the search enters neither the home folder nor a folder that everyone may w
   expect(await commandNamespace()).toBe("shop");
   chmodSync(join(top, "shop"), 0o777);
   expect(await commandNamespace()).toBeUndefined();
+});
+
+test("a running wrangler dev is noticed, and a killed one is not", async () => {
+  await openProject(["status"]);
+  write({ "shop/.wrangler/tmp/dev-a.pid": String(spawnSync("true").pid) });
+  expect(await runsWranglerDev()).toBe(false);
+  write({ "shop/.wrangler/tmp/dev-b.pid": String(process.pid) });
+  expect(await runsWranglerDev()).toBe(true);
 });
 
 test("a user without a home folder finds the project", async () => {

@@ -49,6 +49,23 @@ test("verify guards an unrelated file, and replaces an earlier report without a 
   for (const file of ["report.json", "/dev/null"]) expect(await verify(file)).not.toHaveProperty("body.losses");
 });
 
+test.each(["plan --write", "init --worker"])("%s guards the region that the Worker is bound to", async (line) => {
+  vi.spyOn(process.stdout, "write").mockReturnValue(true);
+  const run = async (typed: string): Promise<unknown> =>
+    (await programFor(typed.split(" "))).parseAsync(typed.split(" "), { from: "user" });
+  const rename = async (file: string, from: string, to: string): Promise<void> =>
+    writeFile(file, (await readFile(file, "utf8")).replaceAll(from, to));
+  await run("init --worker --namespace shop");
+  await rename("mpreg-federation.yaml", "eu-west", "eu-dublin");
+  await run(line);
+  await rename("mpreg-federation.yaml", "us-east", "us-virginia");
+  await expect(run(line)).rejects.toMatchObject(refusal("wrangler.jsonc binds mpreg-us-east"));
+  expect(await readFile("wrangler.mpreg.toml", "utf8")).toContain("[env.us-east]");
+  await rename("wrangler.jsonc", "us-east", "us-virginia");
+  await run(line);
+  expect(await readFile("wrangler.mpreg.toml", "utf8")).toContain("[env.us-virginia]");
+});
+
 test("plan --write guards the files of another federation", async () => {
   const printed = vi.spyOn(process.stdout, "write").mockReturnValue(true);
   const write = async (name: string): Promise<unknown> => {

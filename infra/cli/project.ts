@@ -7,6 +7,7 @@ import { CURRENT_ROSTER, ROSTER_FILE, SECRETS_FILE } from "../base/layout.ts";
 import { inProject, nearestFolderWith } from "../base/project-folder.ts";
 import { quoted } from "../base/quoted.ts";
 import { readText, UnusablePath } from "../base/runtime/files.ts";
+import { isAlive } from "../base/runtime/processes.ts";
 import { entriesOf } from "../base/wrangler/folders.ts";
 import { DEFAULT_STATE_DIR, federationFile } from "../local/federation-state.ts";
 import { progress } from "./output.ts";
@@ -42,6 +43,14 @@ export function nearbyProjectAdvice(): string {
     .find((folders) => folders.length > 0);
   if (nearest === undefined || nearest.length > MOST_NAMED) return "";
   return `\nIf you mean the project in ${nearest.map((folder) => quoted(folder)).join(" or ")}, run the command there`;
+}
+
+/** `wrangler dev` keeps the id of its process beside its temporary files. */
+export async function runsWranglerDev(): Promise<boolean> {
+  const folder = inProject(".wrangler/tmp");
+  const files = projectFederation() ? entriesOf(folder).filter(({ name }) => /^dev-.*\.pid$/.test(name)) : [];
+  const pids = await Promise.all(files.map(({ name }) => readFile(join(folder, name), "utf8").catch(() => "")));
+  return pids.map(Number).some((pid) => pid > 0 && isAlive(pid));
 }
 
 export function defaultStateDir(): string {

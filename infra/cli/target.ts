@@ -11,6 +11,7 @@ import type { Access } from "../base/rollout/hub-duties.ts";
 import type { Role } from "../base/runtime/tokens.ts";
 import { type FederationState, readFederationState, readIntactState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
+import { progress } from "./output.ts";
 import { regionNamed } from "./parse-name.ts";
 import {
   defaultStateDir,
@@ -18,6 +19,7 @@ import {
   nearbyProjectAdvice,
   projectFederation,
   refuseClone,
+  runsWranglerDev,
   tolerateAbove,
 } from "./project.ts";
 import { mpregLine } from "./shell.ts";
@@ -37,8 +39,12 @@ const WRANGLER_DEV = "wrangler";
 const IN_WRANGLER_DEV = `\nFor the federation of wrangler dev, add --url ${WRANGLER_DEV}`;
 /** These commands open connections of their own, or give the URL to a browser. */
 const NEED_PORT = /(agent|console|expose|verify)$/;
-const LACKS_PORT =
-  "this command does not work with --url wrangler. Run the federation's file in a wrangler dev of its own, and give its URL";
+const LACKS_PORT = [
+  "this command does not work with --url wrangler, because it needs a port. Start these in two terminals:",
+  "  npx wrangler dev -c wrangler.mpreg.toml --port 8080",
+  "  npx wrangler dev",
+  "Then give --url http://127.0.0.1:8080",
+].join("\n");
 
 export function stateDirOption(): Option {
   return new Option("--state-dir <dir>", "where the local planet or node keeps its state").default(defaultStateDir());
@@ -129,14 +135,24 @@ async function findTarget(options: TargetOptions, role: Role): Promise<Target> {
   const node = await nodeTarget(options, role);
   if (node) return node;
   const deployed = (await readFederationState(options.stateDir)) ? null : await deployedTarget(options, role);
-  if (deployed) return deployed;
-  const other = projectFederation()
-    ? `deploy with npx --no-install mpreg deploy${IN_WRANGLER_DEV}`
-    : "name an edge with --url";
-  const state = await localPlanet(options.stateDir, `, or ${other}`);
+  if (deployed) return besideWranglerDev(deployed, "the deployment");
+  const others = projectFederation()
+    ? `, or deploy with npx --no-install mpreg deploy${IN_WRANGLER_DEV}`
+    : ", run the command in your project's folder, or name an edge with --url";
+  const state = await localPlanet(options.stateDir, others);
   const token = options.token ?? (await planetToken(options.stateDir, state, role));
-  if (options.region === undefined) return { url: state.url, token, edges: state.regions.map(({ url }) => url) };
-  return { url: regionOf(state, options.region).url, token };
+  const planet =
+    options.region === undefined
+      ? { url: state.url, token, edges: state.regions.map(({ url }) => url) }
+      : { url: regionOf(state, options.region).url, token };
+  return besideWranglerDev(planet, "the local planet");
+}
+
+/** Both federations come from the same file, so no answer shows which one has given it. */
+async function besideWranglerDev(target: Target, name: string): Promise<Target> {
+  if (last === undefined && (await runsWranglerDev()))
+    progress(`note: this goes to ${name}, although wrangler dev runs here. For that one, add --url ${WRANGLER_DEV}`);
+  return target;
 }
 
 /** A local planet or another state directory comes before the folder's servers. */

@@ -101,8 +101,27 @@ export function repositoryFiles(
 function boundScript({ regions, settings }: Federation, { workerConfig }: WranglerFolder): string | undefined {
   if (!workerConfig && !settings.security.highestBindingRole) return undefined;
   const scripts = regions.map(({ id }) => scriptOf(id));
+  return textsIn(workerConfig).find((word) => scripts.includes(word)) ?? scripts[0];
+}
+
+/** Splits a Worker's configuration at its quotes, because it may be a program. */
+function textsIn(workerConfig: string | undefined): string[] {
   const text = workerConfig ? readFileSync(workerConfig, "utf8").replace(/^\s*(#|\/\/).*/gm, "") : "";
-  return text.split(/["']/).find((word) => scripts.includes(word)) ?? scripts[0];
+  return text.split(/["']/);
+}
+
+/** Describes the bindings of the user's Worker to regions that `writeRepositoryFiles` would remove. */
+export async function lostBindings({ federation }: Deployable, folder: WranglerFolder): Promise<string[]> {
+  if (folder.workerConfig === undefined) return [];
+  const [file, texts] = [basename(folder.workerConfig), textsIn(folder.workerConfig)];
+  const kept = federation.regions.map(({ id }) => scriptOf(id));
+  const before = (await lastWritten(folder))?.federation.regions.map(({ id }) => scriptOf(id)) ?? [];
+  return before
+    .filter((script) => texts.includes(script) && !kept.includes(script))
+    .map(
+      (script) =>
+        `${file} binds ${script}, which would be no region any more, so the Worker could not reach MPREG. Bind ${kept[0]} there instead`,
+    );
 }
 
 /** The name under which `wrangler dev` runs the federation. It is the first name in the file. */

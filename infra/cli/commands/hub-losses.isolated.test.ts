@@ -58,6 +58,13 @@ test("shutdown guards the last hubs of the federation, and those of a region wit
   for (const keys of [[], null]) expect(await outcome({ hubs: TWO_REGIONS, keys }, "shutdown", "eu")).toEqual(HARMLESS);
 });
 
+test("shutdown guards the last but one region while another has failed", async () => {
+  const third = (state: string) => ({ hubs: [...TWO_REGIONS, hub("regional-ap", state)] });
+  expect(await outcome(third("failed"), "shutdown", "eu")).toEqual(refused("only the region us would be left"));
+  expect(await outcome(third("failed"), "shutdown", "local-eu")).toEqual(HARMLESS);
+  expect(await outcome(third("alive"), "shutdown", "eu")).toEqual(HARMLESS);
+});
+
 test("drain and shutdown guard clusters for which no other hub has room", async () => {
   const warnings = [{ code: "no_hub_left", message: "no other hub would have room" }];
   for (const verb of ["drain", "shutdown"])

@@ -45,7 +45,14 @@ export async function shutdownLosses(target: Target, leaving: readonly string[])
   const regionsOf = (all: Hubs): string[] => all.flatMap(({ tier, region }) => (tier === "global" ? [] : region));
   const deserted = [...new Set(regionsOf(going))].filter((region) => !regionsOf(staying).includes(region));
   const keys = await Promise.all(deserted.map((region) => keysOf(target, region)));
-  return keys.flatMap((text) => (text ? `${text} could not be read or written until a hub returns there` : []));
+  const left = new Set(regionsOf(staying));
+  const down = new Set(regionsOf(hubs.filter(({ state }) => state === "failed")).filter((region) => !left.has(region)));
+  return [
+    ...(deserted.length > 0 && down.size > 0 && left.size === 1
+      ? [`only the region ${[...left]} would be left, because the hubs of ${someOf([...down])} have failed`]
+      : []),
+    ...keys.flatMap((text) => (text ? `${text} could not be read or written until a hub returns there` : [])),
+  ];
 }
 
 export async function regionLosses(target: Target, region: string): Promise<string[]> {

@@ -200,7 +200,7 @@ function withheld(revived: readonly Revived[], { wanted }: Intent): Refusal {
 function unsafe(unserved: readonly Unserved[]): Refusal {
   const findings = unserved.map(({ service, hosts, reasons, similar_host }) =>
     similar_host
-      ? `${similar_host} may be a typo. It replaces ${hosts[0]}, whose visitors would get 404`
+      ? `${similar_host} may be a typo. It replaces ${hosts[0]}, whose visitors would get 404. To add a site, keep the namespace's other sites in the same file`
       : `${named(hosts, ", ")} would have no healthy cluster of the service ${service} (${named(reasons, "; ")})`,
   );
   const detail = `${named(findings, ". ")}. Nothing was changed. Correct the file, or apply it with --force.`;

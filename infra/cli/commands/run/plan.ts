@@ -21,6 +21,7 @@ import {
   configAdvice,
   isWrittenFrom,
   lastWritten,
+  lostBindings,
   replacedFiles,
   unguardedScript,
   wranglerFolder,
@@ -173,7 +174,9 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
     ...spaceWarnings(clusters ?? 0, like),
   ];
   if (options.write) {
-    await guard(await replacedFiles(deployable, wranglerFolder()), options, "Run this command in another folder");
+    const replaced = await replacedFiles(deployable, wranglerFolder());
+    if (replaced.length > 0) await guard(replaced, options, "Run this command in another folder");
+    else await guard(await lostBindings(deployable, wranglerFolder()), options);
     await writeWranglerFiles(deployable);
     for (const line of configAdvice(wranglerFolder())) progress(line);
   }

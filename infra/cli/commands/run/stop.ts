@@ -9,7 +9,7 @@ import { isAlive, isStillThere } from "../../../base/runtime/processes.ts";
 import { readIntactState, takeEnding } from "../../../local/federation-state.ts";
 import { endLeftovers, isLocked, releaseLock, SUPERVISOR, supervisorPid } from "../../../local/leftovers.ts";
 import { print, progress } from "../../output.ts";
-import { projectFederation } from "../../project.ts";
+import { projectFederation, runsWranglerDev } from "../../project.ts";
 import { mpregLine } from "../../shell.ts";
 import { jsonOption, stateDirOption } from "../../target.ts";
 
@@ -35,6 +35,7 @@ async function isDeployed(): Promise<boolean> {
 }
 
 async function stop(options: StopOptions): Promise<void> {
+  if (await runsWranglerDev()) progress("note: wrangler dev runs a federation of its own here. Ctrl-C there ends it");
   const stateDir = resolve(options.stateDir);
   const supervisor = await supervisorPid(stateDir);
   const state = await readIntactState(stateDir);

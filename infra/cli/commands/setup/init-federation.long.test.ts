@@ -85,7 +85,9 @@ test("a Worker keeps its code and comments, and its public folder hides the secr
   expect(after[".assetsignore"]).toContain("*mpreg*");
   expect(parse(after["wrangler.mpreg.toml"] ?? "").name).toBe("mpreg-blog-us-east");
 
-  expect((await mpreg("init --worker --namespace other")).stderr).toContain("its namespaces lack other");
+  const other = await mpreg("init --worker --namespace other");
+  expect(other.stderr).toContain('its namespaces lack other. To let the Worker use it, add "other"');
+  expect(other.stdout).toContain("register --id checkout-1 --namespace news");
   const repeated = await mpreg("init --worker");
   expect(repeated.stdout).toContain("--namespace news");
   expect(repeated.stderr).not.toContain("its namespaces lack");

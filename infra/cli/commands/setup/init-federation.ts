@@ -16,6 +16,7 @@ import {
   CF_CONFIG,
   developmentCommand,
   isClone,
+  lostBindings,
   REGISTRY,
   REGISTRY_VARIABLE,
   workerConfigsIn,
@@ -24,13 +25,14 @@ import {
 } from "../../../deploy/repository-files.ts";
 import { BINDING, bindingText, type WorkerBinding, withBinding } from "../../../deploy/worker-binding.ts";
 import { nodeObstacle } from "../../../deploy/wrangler.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { hideProjectSecrets } from "../../hide-secrets.ts";
 import { print, progress } from "../../output.ts";
 import { commandNamespace, FEDERATION_FILE, hasServers, SECRETS_FILE } from "../../project.ts";
 import { parseSecrets } from "../../secrets-file.ts";
 import { topologyToDeploy } from "../run/plan.ts";
 
-export interface FederationOptions {
+export interface FederationOptions extends Consent {
   readonly worker?: boolean;
   readonly federation?: boolean;
   readonly namespace?: string;
@@ -64,10 +66,12 @@ export async function initFederation(options: FederationOptions): Promise<void> 
   if (wranglerFolder().directory !== here || (options.worker && isClone(here)))
     throw usageError("this folder belongs to MPREG's own code: run the command in your project, or in an empty folder");
   await refuseUnwritable(FEDERATION_FILE);
-  const existing = existsSync(FEDERATION_FILE) ? (await topologyToDeploy(FEDERATION_FILE)).federation : null;
+  const before = existsSync(FEDERATION_FILE) ? await topologyToDeploy(FEDERATION_FILE) : null;
+  const existing = before?.federation ?? null;
   const name = nameOf(options, existing);
   // A mistake in the user's files must stop the command before it has written anything.
   const configs = workerConfigsIn(here).map((file) => readConfig(basename(file)));
+  if (before) await guard(await lostBindings(before, wranglerFolder()), options);
 
   const written = await hideProjectSecrets("wrangler");
   const write = async (changes: readonly Change[], mode?: number): Promise<void> => {
@@ -95,13 +99,15 @@ export async function initFederation(options: FederationOptions): Promise<void> 
   if (existing) await nameMissingLines();
   await nameMissingNamespace(namespace);
   await warnOfTools();
+  // The Worker cannot use a copy in a namespace that its binding lacks.
+  const usable = bound.length === 0 || covers(bound, namespace) ? namespace : (impliedNamespace(bound) ?? namespace);
   const body = { name, regions: regions.map(({ id }) => id), files: [...written.keys()] };
   print(options.json, body, () =>
     [
       ...[...written].map(([file, purpose]) => `wrote ${file}: ${purpose}`),
       ...(written.size === 0 ? ["nothing changed"] : []),
       "",
-      ...(options.worker ? stepsForWorker(namespace, isExample) : STEPS_FOR_FEDERATION),
+      ...(options.worker ? stepsForWorker(usable, isExample) : STEPS_FOR_FEDERATION),
     ].join("\n"),
   );
 }
@@ -224,7 +230,9 @@ function bindingChanges(config: WorkerConfig, binding: WorkerBinding, scripts: r
     warn(`the binding ${BINDING} stays, although ${entry.service} is no region of ${FEDERATION_FILE}`);
   else if (limit !== null && !Array.isArray(limit)) warn(`write the binding's namespaces as a list, such as ["shop"]`);
   else if (entry && !covers(limit, binding.namespace))
-    warn(`the binding ${entry.binding} stays, although its namespaces lack ${binding.namespace}`);
+    warn(
+      `the binding ${entry.binding} stays, although its namespaces lack ${binding.namespace}. To let the Worker use it, add "${binding.namespace}" to props.namespaces there`,
+    );
   if (entry || (file === CF_CONFIG && new RegExp(`^[^/\\n]*\\b${BINDING}\\b`, "m").test(config.text))) return [];
   const text = withBinding(file, config.text, binding);
   if (text !== null) return [{ file, text, purpose: `the binding ${BINDING}, for the namespace ${binding.namespace}` }];

@@ -60,3 +60,14 @@ test.each([
   const run = await runGuarded(edge, "token", "revoke", token);
   expect(run).toMatchObject({ hasWritten, messages: hasWritten ? "" : expect.stringContaining("agent of web-1") });
 });
+
+test.each([
+  ["alcie", "run mpreg token revoke --subject alice"],
+  ["Alice", "run mpreg token revoke --subject alice"],
+  ["alice", ""],
+  ["bob", ""],
+])("token revoke --subject %s names a similar subject of the audit log", async (subject, warning) => {
+  edge.says = ({ url }) => [200, url.includes("audit") ? { entries: [{ subject: "alice" }] } : { subject }];
+  const run = await runGuarded(edge, "token", "revoke", "--subject", subject);
+  expect(run).toMatchObject({ hasWritten: true, messages: warning && expect.stringContaining(warning) });
+});

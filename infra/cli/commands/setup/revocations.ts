@@ -2,6 +2,7 @@
 import type { Command } from "commander";
 import type { JWTPayload } from "jose";
 import type { Revocation } from "../../../../client/answers.ts";
+import { nearestOf } from "../../../../hub-core/base/config/edit-distance.ts";
 import { comparedName, storedName } from "../../../../hub-core/base/input/token-name.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import { isInUse } from "../../../../lib/losses.ts";
@@ -13,6 +14,7 @@ import { type Consent, guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
 import { firstOf, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+import { visibleLine } from "../../visible.ts";
 import { lastCopyLosses } from "../catalog/last-copy.ts";
 import { registeredAs } from "../catalog/register-guard.ts";
 import { lookUp } from "../look-up.ts";
@@ -64,6 +66,18 @@ async function revoke(token: string | undefined, options: RevokeOptions): Promis
     : "All hubs and edges enforce this now, but those that are cut off only when they are back.";
   const sentence = `revoked: ${whose}. ${effect}`;
   print(options.json, revoked, () => (isWhole(token) ? sentence : `${sentence}\n${UNCHECKED}`));
+  if (subject !== undefined) await warnOfSimilarSubject(target, subject);
+}
+
+/** A misspelt name leaves the intended tokens valid. The audit log is the only record of names in use. */
+async function warnOfSimilarSubject(target: Target, typed: string): Promise<void> {
+  const page = await lookUp(target, ({ admin }) => admin.audit.$get({ query: { limit: "200" } }));
+  const known = page?.entries?.flatMap(({ subject }) => (subject ? comparedName(subject) : [])) ?? [];
+  const similar = known.includes(comparedName(typed)) ? undefined : nearestOf(comparedName(typed), known);
+  if (similar !== undefined)
+    progress(
+      `warning: ${visibleLine(`the latest changes include none by ${typed}, but some by ${similar}. If you mean that name, run mpreg token revoke --subject ${quoted(similar)}`)}`,
+    );
 }
 
 /** A subject may stand for more than a person. `mpreg token` gives an agent's token the id of its cluster. */

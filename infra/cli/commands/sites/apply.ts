@@ -120,7 +120,7 @@ async function warnOfOtherNamespace({ namespace = DEFAULT_NAMESPACE }: Declarati
   const own = (await commandNamespace()) ?? DEFAULT_NAMESPACE;
   if (namespace === DEFAULT_NAMESPACE && own !== namespace)
     progress(
-      `warning: this file is for the namespace ${namespace}, but this folder uses ${own}. To apply it there, write namespace: ${own} into it`,
+      `warning: this file is for the namespace ${namespace}, but this folder uses ${own}. If the file is new, write namespace: ${own} into it`,
     );
 }
 
