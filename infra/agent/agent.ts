@@ -112,6 +112,10 @@ export class Agent implements AgentPart {
     return this.#isRegistered && this.#socket?.closing === null && this.#tunnel?.isOpen !== false;
   }
 
+  isFailing(service: string): boolean {
+    return this.#probes.get(service)?.healthy === false;
+  }
+
   /** The configured edges, followed by spare ones that a hub has named. */
   get edges(): readonly string[] {
     return [...this.#o.edges, ...this.#spares];

@@ -69,6 +69,14 @@ test("a subfolder uses the project's secrets, sites file, state and wrangler fil
   expect(wranglerFolder().directory).toBe(join(top, "shop"));
 });
 
+test("apply without a file shows a valid one for the project's namespace", async () => {
+  rmSync(join(top, "shop/sites.yaml"));
+  const [, ...example] = (await run("apply").catch(({ message }) => message)).split("\n");
+  expect(example).toContain("  namespace: shop");
+  write({ "shop/src/pages/sites.yaml": example.join("\n") });
+  expect(await run("validate-config sites.yaml")).toContain("sites.yaml: ok");
+});
+
 test("a path that the user types is relative to the subfolder", async () => {
   write({ "shop/src/pages/sites.yaml": "sites: []\nservices: [{ name: web }]\n" });
   expect(await run("validate-config sites.yaml")).toContain("sites.yaml: ok");

@@ -40,7 +40,7 @@ const IN_WRANGLER_DEV = `\nFor the federation of wrangler dev, add --url ${WRANG
 /** These commands open connections of their own, or give the URL to a browser. */
 const NEED_PORT = /(agent|console|expose|verify)$/;
 const LACKS_PORT = [
-  "this command does not work with --url wrangler, because it needs a port. Start these in two terminals:",
+  "this command does not work with --url wrangler, because it needs a port. Stop wrangler dev, and start these in two terminals:",
   "  npx wrangler dev -c wrangler.mpreg.toml --port 8080",
   "  npx wrangler dev",
   "Then give --url http://127.0.0.1:8080",
@@ -151,7 +151,9 @@ async function findTarget(options: TargetOptions, role: Role): Promise<Target> {
 /** Both federations come from the same file, so no answer shows which one has given it. */
 async function besideWranglerDev(target: Target, name: string): Promise<Target> {
   if (last === undefined && (await runsWranglerDev()))
-    progress(`note: this goes to ${name}, although wrangler dev runs here. For that one, add --url ${WRANGLER_DEV}`);
+    progress(
+      `note: this goes to ${name}. If you mean a federation in the running wrangler dev, add --url ${WRANGLER_DEV}`,
+    );
   return target;
 }
 

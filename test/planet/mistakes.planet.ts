@@ -93,8 +93,12 @@ test("a check at another server hides no dead endpoint", async () => {
   const moved = await register("web-1", NOTHING_LISTENS, `--check ${second}/health`);
   expect(moved).toEqual(REFUSED);
   expect(moved.stderr).toContain(lacks("web"));
-  const added = await register("web-2", NOTHING_LISTENS, `--check ${second}/health`);
-  expect(added.stderr).toContain("the check of web-2 asks the server of web-1");
+  expect(await register("web-1", second.replace("http:", "https:"), `--check ${second}/health`)).toEqual(REFUSED);
+  for (const outcome of ["registered", "replaced"]) {
+    const { stdout, stderr } = await register("web-2", NOTHING_LISTENS, `--check ${second}/health`);
+    expect(stdout).toContain(outcome);
+    expect(stderr).toContain("the check of web-2 asks the server of web-1");
+  }
   await planet.call(null, "/api/clusters/web-2", { method: "DELETE" });
 });
 

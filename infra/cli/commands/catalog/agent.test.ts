@@ -12,11 +12,11 @@ beforeAll(async () => {
 });
 afterAll(() => rm(directory, { recursive: true }));
 
-async function runAgent(token: string | Buffer, edge: string): Promise<unknown> {
+async function runAgent(token: string | Buffer, edge: string, services: object[] = [{ name: "s" }]): Promise<unknown> {
   const [config, file] = [join(directory, "cluster.yaml"), join(directory, "token.txt")];
   await writeFile(file, token);
   const cluster = { id: "a", endpoints: ["http://127.0.0.1:1"] };
-  await writeFile(config, JSON.stringify({ cluster, services: [{ name: "s" }], edges: [edge], token_file: file }));
+  await writeFile(config, JSON.stringify({ cluster, services, edges: [edge], token_file: file }));
   vi.stubEnv("MPREG_TOKEN", undefined);
   const args = ["agent", "--config", config];
   return (await programFor(args)).parseAsync(args, { from: "user" });
@@ -37,22 +37,27 @@ test("a token that PowerShell wrote to a file is sent as it is meant", async () 
   server.close();
 });
 
-test("an agent that stops warns if its service has no other healthy cluster", async () => {
-  const seen: string[] = [];
+test("an agent that stops warns of each healthy service that has no other healthy cluster", async () => {
   const server = createServer(({ url = "" }, response) => {
-    seen.push(url);
     const status = url.startsWith("/api/clusters?") ? 200 : 503;
     response.writeHead(status, { "content-type": "application/json" }).end('{"clusters":[],"next_cursor":null}');
   }).listen(0, "127.0.0.1");
   await new Promise((listening) => server.once("listening", listening));
   const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const stdout = vi.spyOn(process.stdout, "write").mockReturnValue(true);
   // The handler of an earlier test's agent would take this signal for a second one, and exit.
   process.removeAllListeners("SIGTERM");
-  void runAgent("eyJ.e30.c2ln", `http://127.0.0.1:${(server.address() as AddressInfo).port}`).catch(() => null);
-  await vi.waitFor(() => expect(seen).not.toEqual([]), 10_000);
+  const edge = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const services = [
+    { name: "broken", health: `${edge}/broken` },
+    { name: "working", health: `${edge}/api/clusters?limit=1` },
+  ];
+  void runAgent("eyJ.e30.c2ln", edge, services).catch(() => null);
+  await vi.waitFor(() => expect(stdout.mock.calls.join()).toContain("broken is not healthy"), 10_000);
   process.emit("SIGTERM");
-  await vi.waitFor(() => expect(stderr.mock.calls.join()).toContain("no healthy cluster would be left"), 10_000);
-  stderr.mockRestore();
+  await vi.waitFor(() => expect(stderr.mock.calls.join()).toContain("working: no healthy cluster"), 10_000);
+  expect(stderr.mock.calls.join()).not.toContain("broken: no healthy cluster");
+  for (const spy of [stdout, stderr]) spy.mockRestore();
   server.close().closeAllConnections();
 });
 

@@ -139,10 +139,11 @@ export async function runAgent(
   const place = options.place === undefined ? file?.place : placeFlag(options.place);
   const note = place && placeNote(place);
   if (note) progress(note);
+  let agent: Agent | null = null;
   onStopSignal(
     () => {
       // A supervisor expects the stop to begin at once, so the warning does not hold it up.
-      if (file) void warnOfLastCopy(context, file).catch(() => undefined);
+      if (file && agent) void warnOfLastCopy(context, file, agent).catch(() => undefined);
       stop.abort();
     },
     () => process.exit(1),
@@ -155,7 +156,7 @@ export async function runAgent(
   const isFixed = options.tokenFile === undefined && Boolean(options.token ?? file?.token);
   const hasMany = options.consul !== undefined || options.kubernetes !== undefined;
   const cluster = hasMany ? "PATTERN" : (file?.clusterId ?? null);
-  const agent = file && new Agent({ ...context, file });
+  agent = file && new Agent({ ...context, file });
   const parts: AgentPart[] = agent ? [agent] : [];
   if (agent && file?.services.some(({ promote }) => promote !== undefined))
     parts.push(new Promotions(context, file, agent));
@@ -205,8 +206,13 @@ async function guardTakeover(
   await guard([cause, ...losses], consent, "Keep that cluster's namespace and services, or choose another id");
 }
 
-async function warnOfLastCopy({ edges, token, namespace }: AgentContext, file: ClusterFile): Promise<void> {
-  const own = { cluster_id: file.clusterId, namespace: namespace ?? DEFAULT_NAMESPACE, services: file.services };
+async function warnOfLastCopy(
+  { edges, token, namespace }: AgentContext,
+  file: ClusterFile,
+  agent: Agent,
+): Promise<void> {
+  const services = file.services.filter(({ name }) => !agent.isFailing(name));
+  const own = { cluster_id: file.clusterId, namespace: namespace ?? DEFAULT_NAMESPACE, services };
   for (const loss of await lastCopyLosses({ url: edges[0] as string, token: await token() }, own))
     progress(`warning: ${loss}, because its cluster leaves with this agent. To keep it served, start an agent again`);
 }

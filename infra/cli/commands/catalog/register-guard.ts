@@ -112,8 +112,8 @@ async function brokenMove(target: Target, before: Cluster, after: Registration):
   const isAllNew = (old: string[], next: string[]): boolean => !next.some((url) => old.includes(url));
   const [checked, endpoints] = [checkedIn(after), endpointsOf(after)];
   const isCheckNew = isAllNew(checkedIn(before), checked) || demandsOf(before) !== demandsOf(after);
-  // A check at another server says nothing about the endpoints.
-  const areUnchecked = isAllNew(checked.map(hostOf), endpoints.map(hostOf));
+  // A check at another server, or with another scheme, says nothing about the endpoints.
+  const areUnchecked = isAllNew(checked.map(serverOf), endpoints.map(serverOf));
   const toCheck = isCheckNew ? checked : [];
   const toConnect = areUnchecked && isAllNew(endpointsOf(before), endpoints) ? endpoints : [];
   if ((state !== "passing" && state !== "warning") || toCheck.length + toConnect.length === 0) return [];
@@ -141,6 +141,10 @@ function checkedIn(cluster: Cluster | Registration): string[] {
 /** Headers are left out, because the edge hides their values. */
 function demandsOf({ health_check: check }: Cluster | Registration): string {
   return JSON.stringify([check?.method ?? "GET", check?.host, [check?.status ?? []].flat(), check?.body_contains]);
+}
+
+function serverOf(url: string): string {
+  return `${URL.parse(url)?.protocol}//${hostOf(url)}`;
 }
 
 export function hostOf(url: string): string {

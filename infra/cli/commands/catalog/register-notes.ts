@@ -70,8 +70,8 @@ function adviceFor(target: Target, { endpoints, health_check: check }: Registrat
   return `  The path of a check begins at the server's root. To check below the endpoint, register again with --check ${path}`;
 }
 
-/** Call before the first registration of an id. A service that is new beside a similar one is probably a mistake. */
-export async function newServiceNotes(target: Target, sent: Registration): Promise<string[]> {
+/** Call before the registration. A service that is new beside a similar one is probably a mistake. */
+export async function serviceNotes(target: Target, sent: Registration): Promise<string[]> {
   const { namespace = DEFAULT_NAMESPACE } = sent;
   const notes = sent.services.map(async ({ name: service }) => {
     const offering = (query: { readonly namespace?: string }) =>
@@ -93,7 +93,7 @@ function borrowedCheck(sent: Registration, others: readonly Cluster[]): string[]
   const { cluster_id: id, health_check: check } = sent;
   const isChecked = ({ endpoints }: Cluster | Registration): boolean =>
     endpoints.some(({ url }) => check && hostOf(url) === hostOf(check.url));
-  const other = isChecked(sent) ? undefined : others.find(isChecked);
+  const other = isChecked(sent) ? undefined : others.find((each) => each.cluster_id !== id && isChecked(each));
   if (!other) return [];
   return [
     `warning: the check of ${id} asks the server of ${other.cluster_id}, so it passes while ${id} is down. Register it again with a path, such as --check /health`,

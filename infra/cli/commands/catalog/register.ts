@@ -31,7 +31,7 @@ import { mpregLine } from "../../shell.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { webAddress } from "../../web-address.ts";
 import { guardRegistration, heartbeatText, registeredAs, registrationIn } from "./register-guard.ts";
-import { explainMissingPlace, newServiceNotes, reportFirstCheck } from "./register-notes.ts";
+import { explainMissingPlace, reportFirstCheck, serviceNotes } from "./register-notes.ts";
 
 interface RegisterOptions extends TargetOptions, Consent {
   readonly file?: string;
@@ -113,7 +113,7 @@ async function register(options: RegisterOptions, command: Command): Promise<voi
   const sent = registrationIn(json);
   const before = sent && (await registeredAs(target, sent.cluster_id));
   const warned = sent ? await guardRegistration(target, before, sent, options) : [];
-  const notes = sent && !before ? await newServiceNotes(target, sent) : [];
+  const notes = sent ? await serviceNotes(target, sent) : [];
   const sentAt = performance.now();
   const answer = await call(target, ({ api }) => api.clusters.$post({ header: {}, json }));
   if (!answer.ok) throw problemError(answer);

@@ -35,7 +35,7 @@ async function isDeployed(): Promise<boolean> {
 }
 
 async function stop(options: StopOptions): Promise<void> {
-  if (await runsWranglerDev()) progress("note: wrangler dev runs a federation of its own here. Ctrl-C there ends it");
+  if (await runsWranglerDev()) progress("note: wrangler dev runs here too. To end it, press Ctrl-C in its terminal");
   const stateDir = resolve(options.stateDir);
   const supervisor = await supervisorPid(stateDir);
   const state = await readIntactState(stateDir);

@@ -22,7 +22,7 @@ import { confirm } from "../../confirm.ts";
 import { namespaceOption } from "../../namespace-option.ts";
 import { print, progress, withProgress } from "../../output.ts";
 import { wholeNumber } from "../../parse-number.ts";
-import { commandNamespace, projectSites, refuseClone, SITES_FILE } from "../../project.ts";
+import { commandNamespace, projectFederation, projectSites, refuseClone, SITES_FILE } from "../../project.ts";
 import { firstOf } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
@@ -84,7 +84,7 @@ export function rollbackCommand(command: Command): Command {
 async function apply(typed: string | undefined, options: ChangeOptions): Promise<void> {
   const file = typed ?? projectSites();
   if (file === undefined && options.url === undefined) await refuseClone();
-  if (file === undefined) throw usageError("name a sites file, or write one with npx --no-install mpreg init");
+  if (file === undefined) throw usageError(await missingFileText());
   const read = await sitesFileIn(file, { acceptsOnlyReceivers: true });
   const declaration = read.declaration as Declaration;
   const target = await resolveTarget(options, OWN_ROLE);
@@ -113,6 +113,19 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
     progress(
       `note: at the last deployment from this folder, the site script did not have ${undeployed.join(", ")}. To attach new hosts, run mpreg deploy${typed === undefined ? "" : " FEDERATION-FILE --sites-only --sites SITES-FILE…"}`,
     );
+}
+
+/** `mpreg init` writes no sites file into a folder that has a federation file. */
+async function missingFileText(): Promise<string> {
+  if (!projectFederation()) return "name a sites file, or write one with npx --no-install mpreg init";
+  return [
+    `name a file, or write ${SITES_FILE}. This one declares a copy of a service:`,
+    `  namespace: ${(await commandNamespace()) ?? DEFAULT_NAMESPACE}`,
+    "  services:",
+    "    - name: checkout",
+    "      check: /health",
+    "      clusters: [{ id: checkout-1, place: Dublin, endpoints: [http://127.0.0.1:3000] }]",
+  ].join("\n");
 }
 
 /** A file means the same in every folder, so it does not take the folder's namespace. */
