@@ -58,13 +58,13 @@ const FOR_ANY_RUNTIME = {
   mainFields: ["module", "main"],
 } satisfies BuildOptions;
 
-/** Hono's client can send cookies and open WebSockets. No typed route of the API uses either. */
+/** Hono's client can send cookies and forms, and open WebSockets. No typed route of the API uses any of them. */
 const withLeanHono: Plugin = {
   name: "with-lean-hono",
   setup: ({ onLoad }) => {
     onLoad({ filter: /hono.dist.utils.cookie\.js$/ }, () => ({ contents: "export let serialize;" }));
     onLoad({ filter: /hono.dist.client.client\.js$/ }, async ({ path }) => ({
-      contents: (await readFile(path, "utf8")).replace('method === "ws"', "false"),
+      contents: (await readFile(path, "utf8")).replace(/method === "ws"|args\?\.cookie|(?<=if \()args\.form/g, "false"),
     }));
   },
 };
