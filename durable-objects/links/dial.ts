@@ -29,11 +29,14 @@ export interface DialOptions {
   readonly through: Dialler;
   /** Aborting this controller cancels the dial. */
   readonly attempt: AbortController;
-  /** Try a link over HTTP POST before a WebSocket. */
-  readonly posts: boolean;
+  /** Try a link over HTTP POST before a WebSocket. With `only`, no WebSocket is opened. */
+  readonly posts: boolean | "only";
 }
 
-/** Statuses that mean that the peer does not support links over HTTP POST, or cannot POST back to us. */
+/**
+ * Statuses with which a peer refuses links over HTTP POST, because it is old or cannot POST back to us. A gateway or the
+ * platform may send them too, so they say nothing about the next attempt.
+ */
 const ONLY_SOCKETS: ReadonlySet<number> = new Set([404, 405, 426]);
 
 const UNPROVEN: Verified = { ok: false, reason: "unauthenticated" };
@@ -91,7 +94,7 @@ async function connectByPosts(options: DialOptions, signal: AbortSignal): Promis
   const response = await through(new Request(url, { method: "POST", headers, signal, redirect: "manual" }));
   const session = response.headers.get(SESSION_HEADER);
   if (!response.ok || session === null) {
-    if (!ONLY_SOCKETS.has(response.status)) return failedWith(response);
+    if (options.posts === "only" || !ONLY_SOCKETS.has(response.status)) return failedWith(response);
     await response.body?.cancel();
     return null;
   }

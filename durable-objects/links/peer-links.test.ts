@@ -1,5 +1,5 @@
 import { decodeJwt } from "jose";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
 import type { HubIdentity } from "../../hub-core/base/types.ts";
 import type { HubEvent } from "../../hub-core/hub/contract.ts";
@@ -91,4 +91,43 @@ test("a dial that hangs for its whole time has timed out", async () => {
   const events: HubEvent[] = [];
   await linksThrough([hang], events).dial(PEER, 20);
   expect(events).toEqual([{ kind: "dial-failed", peer: "b", reason: "timeout" }]);
+});
+
+/** A peer that accepts every WebSocket, and answers the requests that open a POST link with `statuses`, and then accepts. */
+function peerAfter(statuses: number[], asked: string[]): Dialler {
+  const webSocket = Object.assign(new EventTarget(), { accept: () => {}, close: () => {} });
+  return async ({ method, headers }) => {
+    asked.push(method);
+    const status = method === "POST" ? statuses.shift() : undefined;
+    if (status) return new Response("Page not found", { status });
+    const { jti } = decodeJwt(bearerToken(headers.get("authorization")) ?? "");
+    const { token } = await tokensOf("b").issue("a", crypto.randomUUID(), Date.now(), jti);
+    const init = { headers: { [PEER_TOKEN_HEADER]: token, [SESSION_HEADER]: "s" } };
+    return Object.assign(new Response(packBatch({ number: 0, frames: [] }), init), method === "GET" && { webSocket });
+  };
+}
+
+test("REST-9: a peer that refuses a POST link gets a WebSocket, until it accepts one", async () => {
+  const [events, asked]: [HubEvent[], string[]] = [[], []];
+  const links = linksThrough([peerAfter([404, 426], asked)], events, true);
+  await links.dial(PEER, 60_000);
+  expect([asked, links.pinned]).toEqual([["POST", "GET"], true]);
+  await expect.poll(() => events).toHaveLength(2);
+  expect(events).toMatchObject([1, 2].map((link) => ({ kind: "link-opened", link, peer: "b", direction: "out" })));
+  expect(asked).toEqual(["POST", "GET", "POST", "POST"]);
+  links.close(1, 1000, "replaced");
+  expect(links.pinned).toBe(false);
+});
+
+test.each([
+  [true, 1],
+  [false, 0],
+])("REST-9: with posts: %s, a dialled WebSocket has %i timers, and none once it is closed", async (posts, timers) => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const links = linksThrough([peerAfter([405], [])], [], posts);
+  await links.dial(PEER, 60_000);
+  expect([links.pinned, vi.getTimerCount()]).toEqual([true, timers]);
+  links.close(1, 1000, "unwanted");
+  expect(vi.getTimerCount()).toBe(0);
 });

@@ -11,7 +11,7 @@ import { bearerToken } from "../../lib/http/bearer-token.ts";
 import type { Log } from "../../lib/logs/index.ts";
 import type { AcceptSocket } from "../accept-socket.ts";
 import type { AwakeTime } from "../awake-time.ts";
-import { type Dialler, dial } from "./dial.ts";
+import { type Dialled, type Dialler, dial } from "./dial.ts";
 import { PEER_TOKEN_HEADER, type PeerClaims, type PeerTokens, type Verified } from "./peer-token.ts";
 import { LINK_HEADER, PostedLink, SESSION_HEADER } from "./posted-link.ts";
 import type { ReplayGuard } from "./replay-guard.ts";
@@ -51,12 +51,16 @@ interface Attachment {
   readonly proof?: PeerProof;
 }
 
+/** The pauses between the attempts to replace a dialled WebSocket with a link over HTTP POST. Each doubles the last. */
+const FIRST_RETURN_MS: DurationMs = 1_000;
+const LONGEST_RETURN_MS: DurationMs = 30_000;
+
 export class PeerLinks {
   readonly #o: PeerLinksOptions;
   readonly #sockets = new SocketTable<WebSocket | PostedLink>();
   /** Links over HTTP POST, by session id. */
   readonly #posted = new Map<string, PostedLink>();
-  /** For each dialled socket, the function that stops counting it as awake time. */
+  /** For each dialled socket, the function that stops counting it as awake time, and ends `#returnToPosts`. */
   readonly #dialled = new Map<WebSocket | PostedLink, () => void>();
   /** Dials in progress, by peer. */
   readonly #dialling = new Map<HubId, AbortController>();
@@ -183,18 +187,50 @@ export class PeerLinks {
       this.#o.emit({ kind: "dial-failed", peer: peer.hubId, reason: outcome.reason });
       return;
     }
-    if (outcome.kind === "posted") {
-      const link = this.#openPosted(outcome.session, route, "us");
-      this.#opened(link, peer.hubId, "out", outcome.proof);
-      link.deliver(outcome.firstBatch);
-      return;
-    }
+    if (outcome.kind === "posted") return this.#adoptPosted(outcome, peer.hubId, route);
     const { socket, proof } = outcome;
-    this.#dialled.set(socket, awake.hold());
+    const release = awake.hold();
+    const stopReturning = posts ? this.#returnToPosts(peer.hubId, route, timeoutMs) : null;
+    this.#dialled.set(socket, () => {
+      stopReturning?.();
+      release();
+    });
     socket.addEventListener("message", (event) => this.received(socket, event.data));
     socket.addEventListener("close", () => this.ended(socket));
     socket.addEventListener("error", () => this.ended(socket));
     this.#opened(socket, peer.hubId, "out", proof);
+  }
+
+  #adoptPosted({ session, proof, firstBatch }: Dialled & { kind: "posted" }, peer: HubId, route: PeerRoute): void {
+    const link = this.#openPosted(session, route, "us");
+    this.#opened(link, peer, "out", proof);
+    link.deliver(firstBatch);
+  }
+
+  /**
+   * Tries to open a link over HTTP POST beside a dialled WebSocket, until the returned function is called. The hub then
+   * keeps the newer link and closes the socket (LINK-4). The timer costs nothing, because the socket keeps the object awake.
+   */
+  #returnToPosts(peer: HubId, route: PeerRoute, timeoutMs: DurationMs): () => void {
+    const { tokens, awake } = this.#o;
+    let timer: ReturnType<typeof setTimeout>;
+    let isOver = false;
+    const tryAfter = (pauseMs: DurationMs): void => {
+      timer = setTimeout(async () => {
+        const attempt = new AbortController();
+        const outcome = await awake.during(dial({ peer, timeoutMs, tokens, attempt, posts: "only", ...route }));
+        // A link that fails its handshake leaves the socket in use, so only the socket's end stops the attempts.
+        if (!isOver) tryAfter(outcome.kind === "posted" ? LONGEST_RETURN_MS : Math.min(2 * pauseMs, LONGEST_RETURN_MS));
+        if (outcome.kind !== "posted") return;
+        if (isOver) this.#openPosted(outcome.session, route, "us").close();
+        else this.#adoptPosted(outcome, peer, route);
+      }, pauseMs);
+    };
+    tryAfter(FIRST_RETURN_MS);
+    return () => {
+      isOver = true;
+      clearTimeout(timer);
+    };
   }
 
   send(link: LinkId, bytes: Uint8Array<ArrayBuffer>): void {

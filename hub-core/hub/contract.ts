@@ -7,6 +7,7 @@
  * 3. Arm timers. `set-timer` replaces a timer of the same name. Firing late, early or twice is harmless.
  *
  * Each `open-link` results in one `link-opened` or `dial-failed`, unless a later one to the same peer supersedes it.
+ * A runner may also dial by itself, to replace a link with a cheaper one. It reports only the success of such a dial.
  * Events reach `step` one at a time. `now` may jump forward, but goes back only across a restart.
  */
 
