@@ -28,10 +28,11 @@ export interface Script {
   readonly compatibility_date: string;
   readonly compatibility_flags: string[];
   readonly migration_tag: string | undefined;
+  readonly limits?: { readonly cpu_ms?: number } | undefined;
   isOnWorkersDev: boolean;
 }
 
-interface Metadata extends Pick<Script, "bindings" | "compatibility_date" | "compatibility_flags"> {
+interface Metadata extends Pick<Script, "bindings" | "compatibility_date" | "compatibility_flags" | "limits"> {
   readonly main_module: string;
   readonly migrations?: { readonly new_tag?: string };
 }
@@ -70,10 +71,12 @@ export class Cloudflare {
   settings: Record<string, string> = { ssl: "strict", always_use_https: "on" };
   /** Makes the network treat every `resolveOverride` as invalid. */
   ignoresOverrides = false;
+  /** Whether a request reaches a machine that does not know its host yet. The network then answers with a 404 page. */
+  isUnknownAt: (host: string, isFromWorker: boolean) => boolean = () => false;
   records: DnsRecord[] = [];
   domains: { id: string; hostname: string; service: string }[] = [];
   routes: { id: string; pattern: string; script: string }[] = [];
-  namespaces: { id: string; title: string }[] = [];
+  namespaces: { id: string; title: string; jurisdiction?: string }[] = [];
   readonly scripts = new Map<string, Script>();
   /** The scripts to which a Pages project has a service binding. */
   boundByPages: string[] = [];
@@ -254,8 +257,10 @@ function accountApi(state: Cloudflare): Hono {
   api.get("/subscriptions", () => ok(state.plans.map((id) => ({ rate_plan: { id } }))));
   api.get("/storage/kv/namespaces", (c) => paged(c, state.namespaces));
   api.post("/storage/kv/namespaces", async ({ req }) => {
-    const namespace = { title: (await req.json()).title, id: newId() };
-    if (!namespace.title) return refused(400, 10019, "The title is missing");
+    const { title, jurisdiction } = await req.json();
+    const namespace = { title, id: newId(), ...(jurisdiction && { jurisdiction }) };
+    if (!title) return refused(400, 10019, "The title is missing");
+    if (![undefined, "eu", "fedramp", "us"].includes(jurisdiction)) return refused(400, 10012, "Unknown jurisdiction");
     if (state.namespaces.some(({ title }) => title === namespace.title))
       return refused(400, 10014, "A namespace with this account ID and title already exists");
     state.namespaces.push(namespace);
@@ -335,6 +340,27 @@ function scriptApi(state: Cloudflare): Hono {
   });
   const visible = ({ bindings }: Script): object[] =>
     bindings.map((binding) => (binding.type === "secret_text" ? { ...binding, text: undefined } : binding));
+  /** The uploaded versions of all scripts, by id. */
+  const versions = new Map<string, Script>();
+  /** The versions that each script ran before its current one, newest first. */
+  const earlier = new Map<string, Script[]>();
+  const release = async (name: string, script: Script): Promise<void> => {
+    const before = state.scripts.get(name);
+    earlier.set(name, before ? [before, ...(earlier.get(name) ?? [])] : []);
+    versions.set(script.version, script);
+    // The address is a setting of the script, and not of a version.
+    state.scripts.set(name, { ...script, isOnWorkersDev: before?.isOnWorkersDev ?? false });
+    await state.onScript(name);
+  };
+  const refusalOf = ({ bindings, limits }: Script): Response | null => {
+    const missing = bindings.find(({ service }) => service && !state.scripts.has(service));
+    if (missing) return refused(400, 10143, `Could not resolve the service binding ${missing.name}`);
+    const isGone = ({ type, namespace_id }: Binding): boolean =>
+      type === "kv_namespace" && !state.namespaces.some(({ id }) => id === namespace_id);
+    if (bindings.some(isGone)) return refused(400, 10041, "A bound KV namespace does not exist");
+    const isFree = state.plans.length === 0;
+    return isFree && limits?.cpu_ms !== undefined ? refused(400, 100328, "The Free plan has no CPU limits") : null;
+  };
   const deployment = ({ version }: Script): object => ({
     ...CREATED,
     id: version,
@@ -351,24 +377,26 @@ function scriptApi(state: Cloudflare): Hono {
     if (state.subdomain === null) return refused(400, 10063, "You need a workers.dev subdomain in order to proceed.");
     const name = req.param("name");
     const script = await uploaded(await req.formData(), state.scripts.get(name));
-    const missing = script.bindings.find(({ service }) => service && !state.scripts.has(service));
-    if (missing) return refused(400, 10143, `Could not resolve the service binding ${missing.name}`);
-    state.scripts.set(name, script);
-    await state.onScript(name);
+    const refusal = refusalOf(script);
+    if (refusal) return refusal;
+    await release(name, script);
     return ok({ ...listed([name, script]), etag: script.version, deployment_id: script.version, startup_time_ms: 1 });
   });
   // wrangler updates a script without a migration in two steps.
-  const versions = new Map<string, Script>();
   on("POST", "/scripts/:name/versions", async (before, { req }) => {
     const script = await uploaded(await req.formData(), before);
+    const refusal = refusalOf(script);
+    if (refusal) return refusal;
     versions.set(script.version, script);
     return { id: script.version, resources: { script: { etag: script.version } }, startup_time_ms: 1 };
   });
-  on("POST", "/scripts/:name/deployments", async (_script, { req }, name) => {
+  on("POST", "/scripts/:name/deployments", async (live, { req }, name) => {
     const script = versions.get((await req.json()).versions[0].version_id);
     if (!script) return refused(404, 10209, "The version does not exist");
-    state.scripts.set(name, script);
-    await state.onScript(name);
+    const isRollback = earlier.get(name)?.some(({ version }) => version === script.version);
+    const changed = isRollback && req.query("force") !== "true" ? changedSecrets(live, script) : [];
+    if (changed.length > 0) return refused(400, 10220, `The following secrets have changed: ${changed.join(", ")}`);
+    await release(name, script);
     return deployment(script);
   });
   for (const path of ["/scripts/:name", "/services/:name"])
@@ -406,11 +434,14 @@ function scriptApi(state: Cloudflare): Hono {
   on("GET", "/scripts/:name/secrets", ({ bindings }) =>
     bindings.filter(({ type }) => type === "secret_text").map(({ name, type }) => ({ name, type })),
   );
-  on("GET", "/scripts/:name/deployments", (script) => ({ deployments: [deployment(script)] }));
-  on("GET", "/scripts/:name/versions/:id", (script) => ({
-    id: script.version,
-    resources: { bindings: visible(script) },
+  on("GET", "/scripts/:name/deployments", (script, _c, name) => ({
+    deployments: [script, ...(earlier.get(name) ?? [])].map(deployment),
   }));
+  on("GET", "/scripts/:name/versions/:id", (live, { req }) => {
+    const script = req.param("id") === live.version ? live : versions.get(req.param("id") ?? "");
+    if (!script) return refused(404, 10209, "The version does not exist");
+    return { id: script.version, metadata: { ...DATES, source: "wrangler" }, resources: { bindings: visible(script) } };
+  });
   on("POST", "/scripts/:name/subdomain", async (script, { req }, name) => {
     if (state.isSubdomainNew)
       state.publishedAt.set(`${name}.${state.subdomain}.workers.dev`, Date.now() + PUBLISHED_AFTER_MS);
@@ -436,6 +467,12 @@ function scriptApi(state: Cloudflare): Hono {
   return api;
 }
 
+function changedSecrets(live: Script, other: Script): string[] {
+  const differs = ({ type, name, text }: Binding): boolean =>
+    type === "secret_text" && other.bindings.find((each) => each.name === name)?.text !== text;
+  return live.bindings.filter(differs).map(({ name }) => name);
+}
+
 async function uploaded(form: FormData, before: Script | undefined): Promise<Script> {
   const metadata = JSON.parse(await new Response(form.get("metadata")).text()) as Metadata;
   const files = [...form].filter(([name]) => name !== "metadata") as unknown as [string, Blob][];
@@ -456,6 +493,7 @@ async function uploaded(form: FormData, before: Script | undefined): Promise<Scr
     bindings: [...given, ...kept],
     compatibility_date: metadata.compatibility_date,
     compatibility_flags: metadata.compatibility_flags,
+    limits: metadata.limits,
     migration_tag: metadata.migrations?.new_tag ?? before?.migration_tag,
     isOnWorkersDev: before?.isOnWorkersDev ?? false,
   };

@@ -41,6 +41,7 @@ export class Network {
     this.#server.on("request", (incoming, outgoing) => {
       const refusal = incoming.headers[HOST] ? null : this.#statusFromOutside(incoming);
       if (refusal) return void outgoing.writeHead(refusal).end();
+      if (this.#isUnknown(incoming)) return void outgoing.writeHead(404).end("<title>Page not found</title>");
       const next = this.#nextHop(incoming);
       if (!next) return void outgoing.writeHead(530).end();
       const { method, url: path } = incoming;
@@ -57,6 +58,8 @@ export class Network {
       incoming.pipe(forwarded);
     });
     this.#server.on("upgrade", (incoming, socket) => {
+      if (this.#isUnknown(incoming))
+        return void socket.on("error", ignore).end("HTTP/1.1 404 \r\ncontent-length: 0\r\n\r\n");
       const next = this.#nextHop(incoming);
       if (!next) return void socket.on("error", ignore).end("HTTP/1.1 530 \r\ncontent-length: 0\r\n\r\n");
       // Miniflare offers compression on behalf of a script, which then refuses the answer.
@@ -88,6 +91,10 @@ export class Network {
     if (url === "/name-server") return isMissing ? 404 : 204;
     if (isMissing) this.#unknown.add(host);
     return this.#unknown.has(host) ? 530 : headers["cf-connecting-ip"] ? 403 : null;
+  }
+
+  #isUnknown({ headers }: IncomingMessage): boolean {
+    return !headers[BOUND] && this.#state.isUnknownAt(String(headers[HOST] ?? headers.host), HOST in headers);
   }
 
   #nextHop({ headers, url }: IncomingMessage): { port: number; headers: IncomingMessage["headers"] } | null {
