@@ -17,7 +17,7 @@ import {
   recordDeployment,
 } from "../deploy/changed-deployment.ts";
 import { AccountProblem } from "../deploy/cloudflare-api.ts";
-import { prepareEdgeCopies } from "../deploy/edge-copies.ts";
+import { planEdgeCopies } from "../deploy/copy-namespaces.ts";
 import { hiddenOf } from "../deploy/login.ts";
 import { hubsOf } from "../deploy/plan.ts";
 import { writeWorkspace } from "../deploy/workspace.ts";
@@ -105,11 +105,15 @@ export async function deployedFleet(topology: string, stateDir: string, given: s
     if (previous === null) await refuseForeignRegions(account, federation.name, regions, undefined);
     const cutOff = await bindingLosses(account, { previous, next: federation, regions: chosen }, progress);
     await guard(cutOff, consent, `Correct ${topology}, or first change the binding of each Worker`);
-    const ids = regions.map(({ id }) => id);
-    await prepareEdgeCopies(account, config, ids, progress).catch((error: unknown) => {
-      if (!(error instanceof AccountProblem)) throw error;
+    const uploaded = federation.regions.filter(({ id }) => chosen.includes(id));
+    try {
+      const bindCopies = await planEdgeCopies(account, config, uploaded, progress);
+      await bindCopies();
+    } catch (error) {
+      // wrangler would create a missing namespace outside the jurisdiction.
+      if (!(error instanceof AccountProblem) || uploaded.some(({ jurisdiction }) => jurisdiction !== null)) throw error;
       progress(`warning: the KV namespaces of the edges were not checked: ${error.message}`);
-    });
+    }
     await refreshWranglerFiles(deployable, account.id);
   };
   const message = `mpreg rolling-update: build ${build} did not become healthy`;

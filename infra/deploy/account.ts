@@ -92,8 +92,12 @@ export async function zoneOf({ api, id }: Account, host: string): Promise<Zone |
 
 /** Null if the token may not read the subscriptions. */
 export async function hasPaidPlan({ api, path }: Account): Promise<boolean | null> {
-  const all = await unless(FORBIDDEN, api.list<{ rate_plan?: { id?: string } }>(`${path}/subscriptions`));
-  return all?.some(({ rate_plan }) => /workers(?!.*free)/i.test(rate_plan?.id ?? "")) ?? null;
+  const all = await unless(
+    FORBIDDEN,
+    api.list<{ rate_plan?: { id?: string }; state?: string }>(`${path}/subscriptions`),
+  );
+  const current = all?.filter(({ state }) => state !== "Expired" && state !== "Failed");
+  return current?.some(({ rate_plan }) => /workers(?!.*free)/i.test(rate_plan?.id ?? "")) ?? null;
 }
 
 /**
@@ -107,23 +111,6 @@ export async function mayCreate({ api }: Account, path: string): Promise<boolean
       unless([400, 404, 422], api.call("POST", path, {})).then(() => true),
     )) ?? false
   );
-}
-
-export interface Namespace {
-  readonly id: string;
-  readonly title: string;
-}
-
-export function namespacesOf({ api, path }: Account): Promise<Namespace[]> {
-  return api.list<Namespace>(`${path}/storage/kv/namespaces`);
-}
-
-/**
- * The KV namespace that wrangler creates for a script's `SITE_COPY` or `EDGE_COPY`. It outlives the script, a failed first
- * upload, and a rollback to a version without the binding.
- */
-export function copyAmong(all: readonly Namespace[], script: string, kind: "site" | "edge"): Namespace | null {
-  return all.find(({ title }) => title === `${script}-${kind}-copy`) ?? null;
 }
 
 export interface Binding {

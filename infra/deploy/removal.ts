@@ -1,8 +1,9 @@
 /** Lists the steps that remove a deployment. They follow from what exists, so a failed removal can be repeated. */
 import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/base/config/index.ts";
-import { type Account, type Binding, bindingsOf, copyAmong, namespacesOf, type Zone, zoneOf } from "./account.ts";
+import { type Account, type Binding, bindingsOf, type Zone, zoneOf } from "./account.ts";
 import { type DnsRecord, domainsOf, type Replaced, recordsNamed, recordText, routesOf } from "./claims.ts";
 import { ABSENT, FORBIDDEN, LOOK_UP, unless } from "./cloudflare-api.ts";
+import { isCopyOf, namespacesOf } from "./copy-namespaces.ts";
 import { isWildcardHost } from "./deployable-sites.ts";
 import { ownRecords } from "./routed-sites.ts";
 import { hostsIn } from "./site-script.ts";
@@ -19,6 +20,8 @@ export interface Removal {
   readonly foreign: readonly string[];
   /** The scripts that the steps delete. */
   readonly scripts: readonly string[];
+  /** The titles of bound KV namespaces that MPREG did not create, or the ids of all if the token may not use KV. */
+  readonly keptCopies: readonly string[];
 }
 
 /** A region's script name lacks the federation's name. The id of its rate limit is derived from that name. */
@@ -87,12 +90,17 @@ export async function removalOf(
   }
   // A token for a federation without sites need not read KV.
   const namespaces = await unless(own.has(sites) ? [] : FORBIDDEN, namespacesOf(account));
-  const copies = [sites, ...regional]
+  const owners = [sites, ...regional]
     .filter((script) => !foreign.includes(script))
-    .flatMap((script) => copyAmong(namespaces ?? [], script, script === sites ? "site" : "edge") ?? []);
+    .map((script) => ({ script, binding: script === sites ? "SITE_COPY" : "EDGE_COPY" }) as const);
+  const copies = (namespaces ?? []).filter((namespace) => owners.some((owner) => isCopyOf(owner, namespace)));
+  const keptCopies = owners
+    .flatMap(({ script, binding }) => own.get(script)?.find(({ name }) => name === binding)?.namespace_id ?? [])
+    .filter((bound) => !copies.some(({ id }) => id === bound))
+    .flatMap((bound) => (namespaces ? (namespaces.find(({ id }) => id === bound)?.title ?? []) : bound));
   for (const { id, title } of copies)
     steps.push(deletion(`the KV namespace ${title}`, `${path}/storage/kv/namespaces/${id}`));
-  return { steps, foreign, scripts: [...own.keys()] };
+  return { steps, foreign, scripts: [...own.keys()], keptCopies };
 }
 
 /**

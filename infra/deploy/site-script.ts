@@ -12,6 +12,8 @@ import { networkVariables } from "../../hub-core/base/network/network-addresses.
 import { joinedVariable, NO_OVERRIDES, OVERRIDES, type Overrides, overridesIn } from "../../lib/proxy/overrides.ts";
 import { SITE_ENTRY } from "../base/layout.ts";
 import { compileWorker } from "../base/runtime/bundle.ts";
+import type { Account } from "./account.ts";
+import { bindCopy, chooseCopy, siteOwner } from "./copy-namespaces.ts";
 import { isWildcardHost } from "./deployable-sites.ts";
 import { liveVariables, secretsThere, type Wrangler } from "./wrangler.ts";
 import { vpcNetworks } from "./wrangler-toml.ts";
@@ -89,7 +91,7 @@ export function siteSettings(federation: Federation, regions: TomlTable): SiteSc
       name: sharedScriptOf("sites", federation.name),
       workers_dev: false,
       preview_urls: false,
-      // Without an id, wrangler creates the namespace at the first upload, and keeps it afterwards.
+      // `withSiteCopy` chooses the namespace, which must not change the build.
       kv_namespaces: [{ binding: "SITE_COPY" }],
       ...(federation.gateway && {
         services: [{ binding: "TUNNELS", service: sharedScriptOf("tunnels", federation.name) }],
@@ -104,10 +106,21 @@ export function siteSettings(federation: Federation, regions: TomlTable): SiteSc
   };
 }
 
-/** Binds a namespace that exists already. wrangler would fail to create another one with its title. */
-export function withSiteCopy(script: SiteScript, id: string): SiteScript {
+/** Binds the namespace that `chooseCopy` selects, and may create it. */
+export async function withSiteCopy(
+  script: SiteScript,
+  account: Account,
+  federation: Federation,
+  warn: (line: string) => void,
+): Promise<SiteScript> {
   const { shared, own } = script.settings;
-  return { ...script, settings: { shared, own: { ...own, kv_namespaces: [{ binding: "SITE_COPY", id }] } } };
+  const owner = siteOwner(federation);
+  const choice = await chooseCopy(account, owner);
+  if (choice.warning) warn(`warning: ${choice.warning}`);
+  return {
+    ...script,
+    settings: { shared, own: { ...own, kv_namespaces: await bindCopy(account, owner, choice, []) } },
+  };
 }
 
 /**

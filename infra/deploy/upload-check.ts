@@ -1,6 +1,6 @@
 /** Applies the checks of `mpreg deploy` to a region that the user uploads with wrangler. */
 import { basename, join } from "node:path";
-import { parse, type TomlTable } from "smol-toml";
+import { parse, TomlError, type TomlTable } from "smol-toml";
 import { scriptOf } from "../../hub-core/base/config/index.ts";
 import type { Environment } from "../../hub-core/base/config/variables.ts";
 import { SECRETS_FILE } from "../base/layout.ts";
@@ -15,6 +15,8 @@ import {
   recordDeployment,
   UNNOTICED,
 } from "./changed-deployment.ts";
+import { AccountProblem } from "./cloudflare-api.ts";
+import { bindCopy, chooseCopy, declaredCopy, edgeOwner, type KvSettings } from "./copy-namespaces.ts";
 import type { Deployable } from "./deployable.ts";
 import { healthToken } from "./health-token.ts";
 import { findAccount } from "./login.ts";
@@ -56,7 +58,8 @@ export async function uploadRefusal(deployable: Deployable, upload: Upload): Pro
     secrets ?? (await readSecrets({ ...call, secretsFile: join(folder.directory, SECRETS_FILE) }, env, null));
   const refusal =
     (secrets && (await secretsRefusal(deployable, secrets, stateDir))) ??
-    (await dataRefusal(deployable, { ...upload, env: { ...env, ...known?.values } }));
+    (await dataRefusal(deployable, { ...upload, env: { ...env, ...known?.values } })) ??
+    (await namespaceRefusal(deployable, upload));
   if (refusal !== null || call.isDryRun) return refusal;
   if (secrets) await recordKeys(deployable, secrets.region, secrets.values, stateDir);
   await recordDeployment(deployable, stateDir);
@@ -101,6 +104,68 @@ async function dataRefusal(deployable: Deployable, upload: Upload): Promise<stri
   for (const loss of losses) warn(`left behind: ${loss}`);
   if (deployed.listed === null && deployed.previous === null && undeployed.length < federation.regions.length)
     warn(`warning: ${UNNOTICED} ${REMEDIES.toAsk}`);
+  return null;
+}
+
+/**
+ * Keeps wrangler from creating a region's KV namespace outside its jurisdiction. wrangler has read its file by now, so
+ * the id of the right namespace counts only from the next call on.
+ */
+async function namespaceRefusal(deployable: Deployable, { call, folder, warn }: Upload): Promise<string | null> {
+  const region = deployable.federation.regions.find(({ id }) => id === call.region);
+  if (!region?.jurisdiction || call.isDryRun) return null;
+  const { id, jurisdiction } = region;
+  const config = call.config ?? folder.config;
+  const settings: KvSettings = parse(await readText(config));
+  const declared = declaredCopy(settings, id);
+  if (!declared) return null;
+  const owner = { ...edgeOwner(region), script: call.name ?? settings.env?.[id]?.name ?? scriptOf(id) };
+  const unchecked = (reason: string): null => {
+    if (declared.id === undefined)
+      warn(
+        `warning: ${reason}. At a first upload, wrangler creates the KV namespace of ${id} outside ${jurisdiction}. To check it, run npx --no-install mpreg plan`,
+      );
+    return null;
+  };
+  if (call.hasOwnAccount) return unchecked("only wrangler knows the account of this call");
+  try {
+    const account = await findAccount(deployable, warn, call);
+    if (account === null) return unchecked("wrangler is not logged in");
+    const choice = await chooseCopy(account, owner, declared.id);
+    if (choice.warning) warn(`warning: ${choice.warning}`);
+    if (choice.action === "keep") return null;
+    const name = basename(config);
+    if (choice.action === "omit")
+      return `Delete the binding EDGE_COPY of ${id} from ${name}, and run this command again.`;
+    const [bound] = await bindCopy(account, owner, choice, []);
+    const found = `The KV namespace of ${id} has the id ${bound?.id}`;
+    const edited = withCopyId(await readText(config), id, bound?.id ?? "");
+    if (edited === null)
+      return `${found}. Give that id to its binding EDGE_COPY in ${name}, and run this command again.`;
+    await writeWhole(config, edited);
+    return `${found}, which is now in ${name}. Commit that file, and run this command again.`;
+  } catch (error) {
+    if (!(error instanceof AccountProblem || error instanceof WranglerFailed)) throw error;
+    return declared.id === undefined ? `The KV namespace of ${id} must be in ${jurisdiction}: ${error.message}` : null;
+  }
+}
+
+/** Edits the text, which keeps its comments. Returns null if the binding is written in an unusual way. */
+function withCopyId(toml: string, region: string, id: string): string | null {
+  const entries =
+    /\{\s*binding\s*=\s*"EDGE_COPY"(\s*,\s*id\s*=\s*"\w*")?\s*\}|^binding\s*=\s*"EDGE_COPY"(\s+id\s*=\s*"\w*")?/gm;
+  for (const { 0: entry, index } of toml.matchAll(entries)) {
+    const written = entry.startsWith("{")
+      ? `{ binding = "EDGE_COPY", id = "${id}" }`
+      : `binding = "EDGE_COPY"\nid = "${id}"`;
+    const edited = toml.slice(0, index) + written + toml.slice(index + entry.length);
+    try {
+      if (declaredCopy(parse(edited), region)?.id === id) return edited;
+    } catch (error) {
+      // The entry has an id elsewhere.
+      if (!(error instanceof TomlError)) throw error;
+    }
+  }
   return null;
 }
 

@@ -14,6 +14,7 @@ import { bindingOf, networkVariables } from "../../hub-core/base/network/network
 import { BUNDLED_MODULE, IS_BUILT, lastingPath, ZOD_LOCALES } from "../base/layout.ts";
 import { quoted } from "../base/quoted.ts";
 import { CONSOLE_FILES } from "../build/console/build.ts";
+import { kvCanStoreIn } from "./copy-namespaces.ts";
 import type { BundledFederation, Deployable } from "./deployable.ts";
 
 export interface Placed {
@@ -66,7 +67,7 @@ export function renderWranglerToml(deployable: Deployable, placed: Placed): stri
 
 function environment(
   { id, url }: BundledFederation["regions"][number],
-  { federation: { name, settings, privateNetworks, gateway }, secrets }: Deployable,
+  { federation: { name, regions, settings, privateNetworks, gateway }, secrets }: Deployable,
   { byHand, build }: Placed,
 ): string {
   const vars = {
@@ -84,7 +85,9 @@ function environment(
   const tunnels = gateway
     ? `services = [{ binding = "TUNNELS", service = ${text(sharedScriptOf("tunnels", name))} }]\n`
     : "";
-  // For a KV binding without an id, wrangler creates a namespace at the first upload, and keeps it afterwards.
+  const jurisdiction = regions.find((region) => region.id === id)?.jurisdiction ?? null;
+  // The binding needs no id, because wrangler or `copy-namespaces.ts` finds or creates its namespace at the upload.
+  const copy = kvCanStoreIn(jurisdiction) ? 'kv_namespaces = [{ binding = "EDGE_COPY" }]\n' : "";
   return `[env.${/^[\w-]+$/.test(id) ? id : text(id)}]
 name = ${text(scriptOf(id))}
 ${code}
@@ -93,8 +96,7 @@ minify = false
 vars = { ${written.join(", ")} }
 durable_objects.bindings = [{ name = "HUB", class_name = "HubObject" }]
 durable_objects.code_update_strategy = { mode = "immediate" }
-kv_namespaces = [{ binding = "EDGE_COPY" }]
-ratelimits = [{ name = "CLIENT_RATE", namespace_id = "${numberOf(name)}", simple = ${rate} }]
+${copy}ratelimits = [{ name = "CLIENT_RATE", namespace_id = "${numberOf(name)}", simple = ${rate} }]
 ${tunnels}${networks(privateNetworks)}${address(url)}`;
 }
 

@@ -7,7 +7,7 @@ import { afterAll, beforeAll } from "vitest";
 import type { Call, PlatformState } from "./fake-platform.ts";
 import { Cloudflare, type RunningApi, serveApi } from "./stand-in/api.ts";
 
-const COMMAND = join(import.meta.dirname, "../../infra/bin/mpreg.js");
+export const COMMAND = join(import.meta.dirname, "../../infra/bin/mpreg.js");
 export const TOPOLOGY = `
 federation: { name: deployed, workers_subdomain: acme }
 regions:
@@ -28,6 +28,9 @@ let api: RunningApi;
 
 /** The account that `mpreg` checks before it runs the fake wrangler. */
 export const cloudflare = Object.assign(new Cloudflare(), { subdomain: "acme" });
+
+/** The variables that point a command to that account. */
+export const apiEnv = (): RunningApi["env"] => api.env;
 
 /** A path in the folder of the fake platform. */
 export const pathOf = (name: string): string => join(directory, name);

@@ -1,5 +1,7 @@
 /** Tests `mpreg deploy` against a fake platform. These tests never contact Cloudflare. */
+import { execFile } from "node:child_process";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { promisify } from "node:util";
 import { parse } from "smol-toml";
 import { expect, onTestFinished, test } from "vitest";
 import { recordDeployment } from "../../infra/deploy/changed-deployment.ts";
@@ -9,6 +11,8 @@ import { wranglerCall } from "../../infra/deploy/wrangler-call.ts";
 import { numberOf } from "../../infra/deploy/wrangler-toml.ts";
 import {
   ALL_OLD,
+  apiEnv,
+  COMMAND,
   cloudflare,
   deploy,
   did,
@@ -217,6 +221,61 @@ test.each([
   cloudflare.limited = { storage: "none" };
   expect(await upload()).toMatchObject({ code: 0, told: expect.stringMatching(/store no copy.*KV Storage > Edit/) });
   expect(await bound()).toEqual([[{ binding }], [], []]);
+});
+
+/** Puts `large` and `small` into the EU. */
+async function withJurisdictions(): Promise<void> {
+  withEdgeCopies();
+  await rm(pathOf("state"), { recursive: true, force: true });
+  await writeFile(pathOf("topology.yaml"), TOPOLOGY.replace(/id: (large|small),/g, "$& jurisdiction: eu,"));
+  onTestFinished(async () => {
+    await writeFile(pathOf("topology.yaml"), TOPOLOGY);
+    await rm(pathOf("state"), { recursive: true, force: true });
+  });
+}
+
+test("a KV namespace is created in its region's jurisdiction after the question, and destroy removes it", async () => {
+  await withJurisdictions();
+  expect([(await deploy({ regions: {} }, KEYS)).code, cloudflare.namespaces.length]).toEqual([2, 2]);
+  const { code, told } = await deploy({ regions: {} }, KEYS, "--yes");
+  expect([code, told]).toEqual([0, expect.stringContaining("mpreg-large-edge-copy has no jurisdiction")]);
+  const [, , created] = cloudflare.namespaces;
+  expect(created).toMatchObject({ title: "mpreg-small-edge-copy", jurisdiction: "eu" });
+  expect(parse(await readFile(pathOf("state/deploy/deployed/wrangler.toml"), "utf8")).env).toMatchObject({
+    large: { kv_namespaces: [{ id: "large" }] },
+    small: { kv_namespaces: [{ id: created?.id }] },
+  });
+  expect((await run("destroy", { regions: {} }, {}, ["--yes"])).code).toBe(0);
+  expect(cloudflare.namespaces.map(({ id }) => id)).toEqual(["center"]);
+});
+
+test("plan names a KV namespace outside its jurisdiction, and works if Cloudflare cannot be asked", async () => {
+  await withJurisdictions();
+  const plan = (env: Record<string, string>) =>
+    promisify(execFile)(process.execPath, [COMMAND, "plan", pathOf("topology.yaml"), "--json"], { env });
+  const inKv = (stdout: string): string[] => JSON.parse(stdout).warnings.filter((line: string) => line.includes("KV"));
+  expect(inKv((await plan(apiEnv())).stdout)).toEqual([expect.stringMatching(/mpreg-large-edge-copy .* outside eu/)]);
+  const refused = await plan({ ...apiEnv(), CLOUDFLARE_API_TOKEN: "wrong" });
+  expect([inKv(refused.stdout), refused.stderr]).toEqual([[], expect.stringContaining("were not checked")]);
+});
+
+test("a rolling update does not leave a region's KV namespace to wrangler if it must have a jurisdiction", async () => {
+  await withJurisdictions();
+  await recordDeployment(await readDeployable(pathOf("topology.yaml")), pathOf("state"));
+  cloudflare.faults = [{ call: /^GET .*kv\/namespaces/, status: 400 }];
+  const { code, told, calls } = await update({ regions: ALL_OLD });
+  expect([code, did(calls), told]).toEqual([1, [], expect.stringContaining("kv/namespaces")]);
+});
+
+test("without the paid plan, nothing is uploaded unless --yes is given", async () => {
+  cloudflare.plans = ["r2_paid"];
+  onTestFinished(() => void Object.assign(cloudflare, { plans: ["workers_paid"] }));
+  const { code, told, calls } = await deploy({ regions: {} }, KEYS);
+  expect([code, did(calls)]).toEqual([1, []]);
+  expect(told).toMatch(/nothing was uploaded:\n +the account has no Workers Paid plan.*\n.*add --yes/);
+  const anyway = await deploy({ regions: {} }, KEYS, "--yes");
+  expect([anyway.code, did(anyway.calls).length]).toEqual([0, 3]);
+  expect((await deploy(await state(), KEYS)).code).toBe(0);
 });
 
 test("a rolling update from a new checkout does not replace a region that has another federation's name", async () => {

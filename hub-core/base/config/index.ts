@@ -5,6 +5,7 @@ export {
   type FederationCluster,
   type FederationHub,
   type FederationRegion,
+  type Jurisdiction,
   LOCATION_HINTS,
   parseFederationFile,
   writtenFederation,

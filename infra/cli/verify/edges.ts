@@ -13,7 +13,7 @@ interface Description {
   readonly hubs: readonly ListedHub[];
 }
 
-interface Contact extends Description {
+export interface Contact extends Description {
   readonly working: [Target, ...Target[]];
   readonly broken: readonly Target[];
 }

@@ -5,6 +5,7 @@ import pLimit from "p-limit";
 import type { ListedHub } from "../../../client/answers.ts";
 import type { BodyOf } from "../../../client/typed.ts";
 import { type ApiCall, type CallOptions, callOk, type Target } from "../../base/api.ts";
+import { mentionsPage } from "../../base/rollout/spreading.ts";
 import { type Finding, failed, messageOf, summarised } from "./check.ts";
 
 const CONCURRENT_CALLS = 10;
@@ -34,6 +35,8 @@ export class Session {
   readonly options: SessionOptions;
   /** Grows if hubs join while the check `links` waits for them. */
   hubs: readonly ListedHub[];
+  /** Counts the calls whose answer was a page of the platform, including those that were repeated. */
+  pages = 0;
   readonly #leftovers: Leftover[] = [];
 
   constructor(options: SessionOptions, hubs: readonly ListedHub[]) {
@@ -49,7 +52,10 @@ export class Session {
 
   async call<R>(made: ApiCall<R>, options: CallOptions & { readonly edge?: Target } = {}): Promise<BodyOf<R>> {
     this.options.signal.throwIfAborted();
-    return callOk(options.edge ?? this.options.edges[0], made, options);
+    return callOk(options.edge ?? this.options.edges[0], made, options).catch((error: unknown) => {
+      if (mentionsPage(messageOf(error))) this.pages += 1;
+      throw error;
+    });
   }
 
   /** Repeats `attempt` until it succeeds. Throws its last error when the wait is over. */

@@ -6,13 +6,12 @@ import { fetchAsMpreg } from "../../../client/user-agent.ts";
 import type { HomePageFault } from "../../../hub-core/apply/answers.ts";
 import { cloudflareRefusal } from "../../../lib/http/cloudflare-refusal.ts";
 import { callOk, type Target } from "../../base/api.ts";
+import { IN_A_LOOP, LOOP_STATUS } from "../../base/rollout/spreading.ts";
 import { type Check, type Finding, failed, failureAt, messageOf, ok } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";
 
 const CALL_TIMEOUT_MS = 10_000;
 const MAX_REDIRECTS = 20;
-/** No header shows that MPREG has answered. But only MPREG refuses a request that claims to be in a loop. */
-const IN_A_LOOP = { "x-mpreg-hops": "9" };
 /** Distinguishes the site script's 404 from the application's. */
 const UNKNOWN_SITE = "<title>No such site</title>";
 
@@ -62,7 +61,7 @@ async function homePages(session: Session): Promise<Finding[]> {
 
 async function visit(url: string): Promise<Finding> {
   const looped = await answerOf(url, IN_A_LOOP);
-  if (looped.status !== 508) throw new Error(`something other than MPREG answered ${looped.status}`);
+  if (looped.status !== LOOP_STATUS) throw new Error(`something other than MPREG answered ${looped.status}`);
   const startedAt = Date.now();
   const cookies = new Map<string, string>();
   for (let at = new URL(url), redirects = 0; redirects < MAX_REDIRECTS; redirects++) {

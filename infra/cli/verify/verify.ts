@@ -3,8 +3,9 @@
 import { problemIn } from "../../base/api.ts";
 import { type Check, type Finding, failed, messageOf } from "./check.ts";
 import { cluster, routing } from "./clusters.ts";
-import { brokenEdges, contact } from "./edges.ts";
+import { brokenEdges } from "./edges.ts";
 import { chains, links, upgrades } from "./network.ts";
+import { NewAddresses } from "./new-addresses.ts";
 import { clock, hibernation, placement } from "./objects.ts";
 import { networks } from "./private-networks.ts";
 import { Session, type SessionOptions } from "./session.ts";
@@ -43,7 +44,7 @@ const WORST_FIRST = ["failed", "warning", "ok", "skipped"] as const;
 export const INTERRUPTED = new Error("interrupted");
 
 export interface CheckResult {
-  readonly check: "edges" | CheckName | "cleanup";
+  readonly check: "edges" | CheckName | "addresses" | "cleanup";
   readonly status: Finding["status"];
   readonly expected: string;
   readonly findings: readonly Finding[];
@@ -71,7 +72,8 @@ export interface VerifyOptions extends SessionOptions {
 export async function verify(options: VerifyOptions): Promise<Report> {
   const { edges, only, onStart, onResult } = options;
   const startedAt = new Date();
-  const { federation, version, hubs, working, broken } = await contact(edges);
+  const addresses = new NewAddresses(options, () => onStart("addresses"));
+  const { federation, version, hubs, working, broken } = await addresses.contact();
   const session = new Session(
     { ...options, edges: working },
     hubs.filter(({ state }) => state !== "left"),
@@ -83,11 +85,15 @@ export async function verify(options: VerifyOptions): Promise<Report> {
     "cleanup" as const,
   ];
   const checks: CheckResult[] = [];
-  for (const name of names) {
-    onStart(name);
-    const result = await runCheck(name, all[name], session);
+  const add = (result: CheckResult): void => {
     checks.push(result);
     onResult(result);
+  };
+  for (const name of names) {
+    if (name === "cleanup" && addresses.gavePages) add(await runCheck("addresses", addresses.check, session));
+    onStart(name);
+    const run = (): Promise<CheckResult> => runCheck(name, all[name], session);
+    add(await (name === "cleanup" ? run() : addresses.repeating(session, run)));
   }
   const interrupted = options.signal.reason === INTERRUPTED;
   return {

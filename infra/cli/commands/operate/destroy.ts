@@ -53,7 +53,7 @@ async function destroy(topology: string | undefined, { dryRun, yes, stateDir, js
   const replaced = (await readJson<Replaced>(file)) ?? {};
   const previous = await previousDeployment(deployable.federation, stateDir);
   const deployed = { name, regions: [...regions, ...(previous?.regions ?? [])] };
-  const { steps, foreign, scripts } = await removalOf(account, deployed, replaced);
+  const { steps, foreign, scripts, keptCopies } = await removalOf(account, deployed, replaced);
   const [bound, stray] = await Promise.all([
     boundWorkers(account, deployed, scripts, progress),
     strayRegions(account, deployed).catch((error: unknown) => {
@@ -66,6 +66,10 @@ async function destroy(topology: string | undefined, { dryRun, yes, stateDir, js
   );
   for (const script of foreign) progress(`warning: ${script} stays, because it was not deployed for ${name}`);
   for (const script of stray) progress(`warning: ${script} stays, because ${named} does not have its region`);
+  for (const namespace of keptCopies)
+    progress(
+      `warning: the KV namespace ${namespace} stays with its copy of the catalog, because MPREG did not create it or the token lacks ${PERMISSIONS.storage}. Delete it before you deploy again`,
+    );
   const titles = steps.map(({ title }) => title);
   const left = [...foreign, ...stray];
   const body = { federation: name, dry_run: dryRun ?? false, steps: titles, left, bound_workers: bound };

@@ -118,6 +118,8 @@ export interface Clearance {
   readonly claims: readonly Claim[];
   /** The subdomain that a new account must register first. */
   readonly newSubdomain: string | null;
+  /** Null if the token may not read the plan. */
+  readonly isPaid: boolean | null;
 }
 
 /** Throws one error that lists everything which would make an upload fail. */
@@ -170,10 +172,10 @@ export async function checkAccount(account: Account, intent: Intent): Promise<Cl
     }
   }
   if (problems.length > 0) throw refusal(problems);
-  await reportPlan(account, federation, sites);
+  const isPaid = await reportPlan(account, federation, sites);
   const ofSites = claims?.filter((claim) => claim.script === siteScript) ?? [];
   for (const warning of await zoneWarnings(account, ofSites)) progress(`warning: ${warning}`);
-  return { claims: claims ?? [], newSubdomain: (found?.subdomain === null && wanted) || null };
+  return { claims: claims ?? [], newSubdomain: (found?.subdomain === null && wanted) || null, isPaid };
 }
 
 export async function refuseRisks(account: Account, claims: readonly Claim[], sites: DeployableSites): Promise<void> {
@@ -192,16 +194,31 @@ async function regionDomains({ config, regions }: Intent): Promise<Attachment[]>
   });
 }
 
-/** Only warns, because Cloudflare does not publish the names of its plans, and a contract may have any. */
-async function reportPlan(account: Account, federation: Federation, sites: DeployableSites | null): Promise<void> {
+async function reportPlan(
+  account: Account,
+  federation: Federation,
+  sites: DeployableSites | null,
+): Promise<Clearance["isPaid"]> {
   const isPaid = await hasPaidPlan(account);
-  if (isPaid) return progress("plan: Workers Paid");
+  if (isPaid) {
+    progress("plan: Workers Paid");
+    return true;
+  }
   const [reason = "a request may use only 10 ms of CPU time"] = paidPlanReasons(
     federation,
     trafficWith(sites, { rps: 0, scrapeInterval: 0 }),
   );
   const finding = isPaid === null ? "the token may not read the plan" : "the account has no Workers Paid plan";
   progress(`warning: ${finding}. The free plan is not enough (${itemText(reason)})`);
+  return isPaid;
+}
+
+/** `--yes` overrules this, because Cloudflare does not publish the names of its plans, and a contract may have any. */
+export function smallPlanRefusal(): AccountProblem {
+  return refusal([
+    "the account has no Workers Paid plan. Subscribe to it under Workers & Pages in Cloudflare's dashboard.",
+    "To go on in any case, add --yes.",
+  ]);
 }
 
 export async function warnOfBots(

@@ -4,7 +4,7 @@ import type { DnsHost } from "../../../../hub-core/sites/dns/answers.ts";
 import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
 import { SITE_ENTRY } from "../../../base/layout.ts";
 import { counted } from "../../../base/plural.ts";
-import { type Account, copyAmong, hasPaidPlan, namespacesOf } from "../../../deploy/account.ts";
+import { type Account, hasPaidPlan } from "../../../deploy/account.ts";
 import { type Claim, domainsOf, forgetReplaced, mayBeInUse, recordText, replacedFile } from "../../../deploy/claims.ts";
 import { AccountProblem } from "../../../deploy/cloudflare-api.ts";
 import { PEER_KEY } from "../../../deploy/deployable.ts";
@@ -83,14 +83,7 @@ export async function surveySites(
   if (deployed === null) await recordHosts(federation, [], stateDir);
   if ((deployed || sites) && (await hasPaidPlan(account))) script = withMoreSubrequests(script);
   const hosts = sites?.hosts.filter((host) => !postponed.includes(host));
-  const copy = deployed === null && sites !== null ? copyAmong(await namespacesOf(account), script.name, "site") : null;
-  const planned = siteStep(
-    copy ? withSiteCopy(script, copy.id) : script,
-    deployed,
-    hosts ?? null,
-    renewSecrets,
-    sites?.direct,
-  );
+  const planned = siteStep(script, deployed, hosts ?? null, renewSecrets, sites?.direct);
   if (planned === null || planned.change === "current") return null;
   const unrouted = planned.takenOver.find((host) => planned.overrides.direct?.includes(host) && !isRouted(host, sites));
   if (unrouted)
@@ -222,8 +215,9 @@ export async function deploySites(
       if (routing.routed.length > 0) await uploadChecks(routing, planned.overrides, []);
       throw error;
     });
+    const bound = { ...planned, script: await withSiteCopy(script, account, federation, progress) };
     const move = async (stillRouted: readonly string[]): Promise<void> => {
-      await deploySiteScript({ ...planned, hosts: [...hosts, ...stillRouted], overrides }, federation, process.env);
+      await deploySiteScript({ ...bound, hosts: [...hosts, ...stillRouted], overrides }, federation, process.env);
       await moveVisitors(routing, { ...overrides, direct: direct.filter((host) => !stillRouted.includes(host)) });
       if (mustWait) await updateChecks(routing, overrides);
     };

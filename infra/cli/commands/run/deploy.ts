@@ -17,6 +17,13 @@ import { callOk, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
 import type { RegionAddress } from "../../../base/rollout/region-health.ts";
+import {
+  type AddressProbe,
+  awaitSpread,
+  edgeProbe,
+  forwardedProbe,
+  siteProbe,
+} from "../../../base/rollout/spreading.ts";
 import { useStateDirectory } from "../../../base/runtime/files.ts";
 import { exposureWarnings } from "../../../base/wrangler/published-secrets.ts";
 import { type Account, registerSubdomain } from "../../../deploy/account.ts";
@@ -34,14 +41,16 @@ import {
   UNNOTICED,
 } from "../../../deploy/changed-deployment.ts";
 import { type Attachment, mayBeInUse, replacedFile, saveReplaced } from "../../../deploy/claims.ts";
+import { planEdgeCopies } from "../../../deploy/copy-namespaces.ts";
 import { type Deployable, PEER_KEY } from "../../../deploy/deployable.ts";
 import { addressesOf, type DeployableSites, isRouted, isWildcardHost } from "../../../deploy/deployable-sites.ts";
-import { prepareEdgeCopies } from "../../../deploy/edge-copies.ts";
+import { TUNNELS } from "../../../deploy/gateway-script.ts";
 import { healthToken } from "../../../deploy/health-token.ts";
 import { hiddenOf } from "../../../deploy/login.ts";
 import { awaitName } from "../../../deploy/new-names.ts";
 import { openPathWarnings } from "../../../deploy/open-paths.ts";
 import { hubsOf, trafficWith } from "../../../deploy/plan.ts";
+import { isRefusedAsFreePlan, requirePaidPlan } from "../../../deploy/plan-limit.ts";
 import { rollOut } from "../../../deploy/roll-out.ts";
 import { previousOf, secretStates, secretValues } from "../../../deploy/secrets.ts";
 import { type SiteStep, SitesNotReady, servesUnrouted } from "../../../deploy/site-step.ts";
@@ -80,6 +89,7 @@ import {
   platformSays,
   refuseForeignRegions,
   refuseRisks,
+  smallPlanRefusal,
   warnOfBots,
   warnOfIgnoredUrl,
 } from "./deploy-account.ts";
@@ -176,7 +186,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   warnOfIgnoredUrl(`This command deploys ${federation.name}, the federation of ${deployable.file}`, federation.regions);
   const workspace = await writeWorkspace(deployable, stateDir, progress);
   const plain: Wrangler = { config: workspace.config, hidden: hiddenOf(deployable) };
-  const { claims: found, newSubdomain } = await clearance(account, { federation, sites, tool: plain }, options);
+  const { claims: found, newSubdomain, isPaid } = await clearance(account, { federation, sites, tool: plain }, options);
   const unattached = found.filter(({ worker, script }) => worker !== script).map(({ host }) => host);
   if (newSubdomain)
     unattached.push(...federation.regions.map(({ id }) => `${scriptOf(id)}.${newSubdomain}.workers.dev`));
@@ -205,8 +215,8 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   const declaration = ownSites && (site?.takenOver.length || handedOver) ? await declarationIn(ownSites) : null;
   const edges = declaration || handedOver || options.verify ? await edgesOf(deployable, options) : null;
   const renewed = options.renewSecrets ? deployable.secrets : [];
-  const uploaded = steps.map(({ id }) => id);
-  await prepareEdgeCopies(account, workspace.config, uploaded, progress);
+  const uploaded = federation.regions.filter(({ id }) => steps.some((step) => step.id === id));
+  const bindCopies = await planEdgeCopies(account, workspace.config, uploaded, progress);
   if (!options.json && all.length > 0)
     progress(
       stepTable(
@@ -217,12 +227,24 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   if (steps.length > 0) progress(priceLine(federation, sites));
   // The question of `confirmSteps` covers these losses too.
   if (steps.length > 0) await guard(losses, { yes: true });
-  await confirmSteps({ newSubdomain, gateway, steps, declaration, site, claims }, workspace.build, options);
+  await confirmSteps({ newSubdomain, gateway, steps, declaration, site, claims, isPaid }, workspace.build, options);
 
   if (!options.sitesOnly) await refreshWranglerFiles(deployable, account.id);
   await saveReplaced(claims, replacedFile(stateDir, federation.name));
   if (newSubdomain) await registerSubdomain(account, newSubdomain);
-  const tunnels = gateway && (await deployGateway(gateway));
+  await bindCopies();
+  const asksPlan = isPaid === null && !options.yes;
+  if (asksPlan && gateway) await requirePaidPlan(gateway.script.tool.config, TUNNELS);
+  else if (asksPlan && steps[0]) await requirePaidPlan(workspace.config, steps[0].id);
+  const refuseSmallPlan = (error: unknown): void => {
+    if (asksPlan && isRefusedAsFreePlan(error)) throw smallPlanRefusal();
+  };
+  const tunnels =
+    gateway &&
+    (await deployGateway(gateway).catch((error: unknown) => {
+      refuseSmallPlan(error);
+      throw error;
+    }));
   if (!options.sitesOnly) await recordDeployment(deployable, stateDir);
   const stages = new Map<string, Stage>();
   const state = { ...workspace, steps, stages, renewsSecrets: options.renewSecrets === true, isCutApart };
@@ -252,7 +274,17 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
       }),
   );
   endSteps();
+  if (result.deployed.length === 0 && !gateway) refuseSmallPlan(result.failed?.error);
   const report = options.sitesOnly ? {} : reportOf(result, state);
+  const isNew = ({ change, url }: RegionStep): boolean =>
+    change === "new" || unattached.includes(new URL(url).hostname);
+  await awaitAddresses(
+    [
+      ...steps.filter(isNew).flatMap((region) => probesOf(region, all)),
+      ...(gateway?.isNew ? [edgeProbe(gateway.script.url)] : []),
+    ],
+    withinMs,
+  );
   const beforeMove = async (): Promise<void> => {
     const mayStop =
       options.verify === true &&
@@ -270,6 +302,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   // The site script comes last, because it needs regions that have its protocol and its key.
   const served = site && (await deploySites({ ...routing, step: site }, { beforeMove, keptHosts }, options, report));
   await Promise.all((served?.taken_over ?? []).map(awaitHost));
+  await awaitAddresses(addressesOf(served?.taken_over ?? []).map(siteProbe), withinMs);
   const addresses = addressesOf(served?.hosts ?? []);
   const verified = options.verify && edges ? await verifyDeployment(edges, addresses) : undefined;
   const regions = steps.length === 0 ? "every region runs" : counted(steps.length, "region runs", "regions run");
@@ -283,6 +316,19 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
     ].join("\n"),
   );
   if (verified?.passed === false) process.exitCode = EXIT.failed;
+}
+
+function probesOf({ id, url, hubs: [hub] }: RegionStep, deployed: readonly RegionStep[]): AddressProbe[] {
+  const other = deployed.find((region) => region.id !== id);
+  return [edgeProbe(url), ...(hub && other ? [forwardedProbe(url, hub, other.url)] : [])];
+}
+
+/** Only warns at the end of the wait, because the scripts are sound and most requests may reach them. */
+async function awaitAddresses(probes: readonly AddressProbe[], withinMs: number): Promise<void> {
+  const onPage = (name: string): void => step(`waiting for ${name} to reach all of Cloudflare's machines`);
+  const { unsettled } = await awaitSpread(probes, { withinMs, onPage });
+  endSteps();
+  for (const line of unsettled) progress(`warning: ${line}. A new address may need some minutes`);
 }
 
 /** `confirmHosts` has already asked about the DNS records. */
@@ -562,7 +608,8 @@ interface Changes extends Clearance {
 }
 
 async function confirmSteps(changes: Changes, build: string, options: DeployOptions): Promise<void> {
-  const { newSubdomain, gateway, steps, declaration, site, claims } = changes;
+  const { newSubdomain, gateway, steps, declaration, site, claims, isPaid } = changes;
+  if (isPaid === false && !options.yes && (gateway || steps.length > 0 || site)) throw smallPlanRefusal();
   if (newSubdomain) progress(`subdomain: ${newSubdomain}.workers.dev will be registered for the whole account`);
   if (gateway) progress(gatewayChange(gateway));
   await confirmHosts(site, claims, options);

@@ -12,9 +12,12 @@ import type { CachedReads } from "../../../deploy/bill/cached-reads.ts";
 import type { BilledProfile } from "../../../deploy/bill/idle-work.ts";
 import { paidPlanLines } from "../../../deploy/bill/paid-plan.ts";
 import { lossesOfRewrite } from "../../../deploy/changed-deployment.ts";
+import { AccountProblem } from "../../../deploy/cloudflare-api.ts";
+import { copiesElsewhere } from "../../../deploy/copy-namespaces.ts";
 import { type Deployable, readDeployable } from "../../../deploy/deployable.ts";
 import { type DeployableSites, readDeployableSites } from "../../../deploy/deployable-sites.ts";
 import { inMiB, memoryWarnings, spaceWarnings } from "../../../deploy/expected-memory.ts";
+import { findAccount } from "../../../deploy/login.ts";
 import { openPathWarnings } from "../../../deploy/open-paths.ts";
 import { type Plan, planOf } from "../../../deploy/plan.ts";
 import {
@@ -27,6 +30,7 @@ import {
   wranglerFolder,
   writeRepositoryFiles,
 } from "../../../deploy/repository-files.ts";
+import { WranglerFailed } from "../../../deploy/wrangler.ts";
 import { DEFAULT_STATE_DIR } from "../../../local/federation-state.ts";
 import { InvalidTopology } from "../../../local/topology.ts";
 import { type Consent, guard } from "../../guard.ts";
@@ -172,6 +176,7 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
     ...missingHintWarnings(deployable.federation.regions),
     ...memoryWarnings(deployable.federation, clusters, like),
     ...spaceWarnings(clusters ?? 0, like),
+    ...(await jurisdictionWarnings(deployable)),
   ];
   if (options.write) {
     const replaced = await replacedFiles(deployable, wranglerFolder());
@@ -199,6 +204,22 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
       ...(ownSites ? ["Next: npx --no-install mpreg deploy"] : nextLines(planned, topology, options.sites ?? [])),
     ].join("\n"),
   );
+}
+
+/** The only part of a plan that asks Cloudflare. Without an account or a network, the rest still works. */
+async function jurisdictionWarnings(deployable: Deployable): Promise<string[]> {
+  const { federation, obstacles } = deployable;
+  // Regions without addresses cannot have been deployed.
+  if (obstacles.length > 0 || federation.regions.every(({ jurisdiction }) => jurisdiction === null)) return [];
+  try {
+    const account = await findAccount(deployable, progress);
+    if (account === null) throw new AccountProblem("set CLOUDFLARE_API_TOKEN, or run npx wrangler login");
+    return await copiesElsewhere(account, federation);
+  } catch (error) {
+    if (!(error instanceof AccountProblem || error instanceof WranglerFailed)) throw error;
+    progress(`note: the jurisdictions of existing KV namespaces were not checked: ${error.message}`);
+    return [];
+  }
 }
 
 /** Without this, the next `wrangler deploy` would undo what `mpreg` has uploaded. */
