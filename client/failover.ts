@@ -4,6 +4,7 @@ import { BoundedMap } from "../hub-core/base/bounded-map.ts";
 import { Budget, RETRIES, RETRIES_PER_REQUEST } from "../hub-core/base/load/budget.ts";
 import { OVERLOADED } from "../hub-core/base/load/priorities.ts";
 import { randomUuid } from "../lib/http/random-ids.ts";
+import { UNCACHED } from "../lib/http/uncached.ts";
 import { ADDRESSED, isUrgent } from "../lib/http/urgent-calls.ts";
 import { isFaultOfEdge, UNSENT } from "../lib/proxy/ending.ts";
 import { pause, within } from "../lib/waits.ts";
@@ -25,7 +26,7 @@ import {
   waitBefore,
   wasNotSent,
 } from "./retry.ts";
-import { IS_BROWSER } from "./runtime.ts";
+import { IS_BROWSER, IS_WORKER } from "./runtime.ts";
 import { steadyNow } from "./steady-clock.ts";
 import { ANSWER_WITHIN_MS, uploadMs } from "./timeouts.ts";
 import type { EdgeSession } from "./transport.ts";
@@ -314,6 +315,8 @@ export class Failover {
       const used = options.only ?? (session ? this.#preferred() : edge);
       const { url, fetch } = this.#edge(used);
       const response = await fetch(url + sent.path, {
+        // On the way to an edge on the user's own servers, the Worker's zone would cache a proxied file.
+        ...(IS_WORKER && !this.isBound && { cf: UNCACHED }),
         ...init,
         ...(sent.body !== null && { body: sent.body as BodyInit }),
         method: sent.method,

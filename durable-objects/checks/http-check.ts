@@ -7,6 +7,7 @@ import {
   isCheckFault,
 } from "../../hub-core/base/checks/outcome.ts";
 import { isNodeEndpoint } from "../../hub-core/base/network/endpoint-address.ts";
+import { type Asked, pastCaches } from "../../lib/checks/past-caches.ts";
 import { readRawResponse, requestBytes } from "../../lib/checks/raw-http.ts";
 import { type CheckRequest, requestOf } from "../../lib/checks/request.ts";
 import { type CheckResponse, isTimeout, readResponse } from "../../lib/checks/response.ts";
@@ -48,13 +49,15 @@ async function overHttp1(
   const { url, timeoutMs } = check;
   const network = privateNetworksOf(env).of(url);
   const startedAt = Date.now();
+  const ask = async (asked: HttpCheck, signal: AbortSignal): Promise<Asked> => {
+    const askedAt = Date.now();
+    const response = await send(asked, connect, env, signal);
+    if (typeof response === "string") return { outcome: { kind: "refused", fault: response } };
+    onHeaders?.(response.headers);
+    return readResponse(response, asked, Date.now() - askedAt);
+  };
   try {
-    return await withDeadline<CheckOutcome>(timeoutMs, async (signal) => {
-      const response = await send(check, connect, env, signal);
-      if (typeof response === "string") return { kind: "refused", fault: response };
-      onHeaders?.(response.headers);
-      return (await readResponse(response, check, Date.now() - startedAt)).outcome;
-    });
+    return (await withDeadline(timeoutMs, (signal) => pastCaches(check, (asked) => ask(asked, signal)))).outcome;
   } catch (error) {
     if (isTimeout(error)) return { kind: "timeout" };
     const leftMs = timeoutMs - (Date.now() - startedAt);
@@ -73,7 +76,7 @@ async function send(
   const { origin, host: own, protocol } = new URL(url);
   const request = requestOf(check, `${USER_AGENT} mpreg-health-check`);
   const { host = own } = request.headers;
-  // Without `no-store`, Cloudflare's cache may answer for two hours.
+  // Without `no-store`, Cloudflare's cache may answer for two hours. The cache of another zone does so anyway.
   const init = { ...request, signal, redirect: "manual", cache: "no-store" } as const;
   const network = privateNetworksOf(env).of(url);
   if (network) return decoded(await network.fetch(url, init));

@@ -9,6 +9,7 @@ import { USER_AGENT } from "../../client/user-agent.ts";
 import { checkOptionsOf, type WrittenCheckOptions } from "../../hub-core/base/checks/options.ts";
 import { checkProblem, type HttpCheck, judge, ranOutOfTime, statusPasses } from "../../hub-core/base/checks/outcome.ts";
 import { addressOf, isHttp } from "../../hub-core/base/network/endpoint-address.ts";
+import { pastCaches } from "../../lib/checks/past-caches.ts";
 import { HttpFault } from "../../lib/checks/raw-http.ts";
 import { requestOf } from "../../lib/checks/request.ts";
 import { type CheckResponse, type Reading, readResponse } from "../../lib/checks/response.ts";
@@ -50,8 +51,11 @@ export async function check(
   const definition = { url, timeoutMs, options: checkOptionsOf(written), visitor: written.visitor };
   const end = new AbortController();
   let unfinished: Reading["outcome"] = { kind: "timeout" };
-  const reading = request(definition, end.signal, (status) => {
-    unfinished = { kind: "answered", status, latencyMs: timeoutMs, body: "unfinished" };
+  const reading = pastCaches(definition, (asked) => {
+    unfinished = { kind: "timeout" };
+    return request(asked, end.signal, (status) => {
+      unfinished = { kind: "answered", status, latencyMs: timeoutMs, body: "unfinished" };
+    });
   });
   const resultWithin = async (ms: number, signal?: AbortSignal): Promise<CheckResult> =>
     resultOf((await within(ms, reading, signal)) ?? { outcome: unfinished, bytes: null }, definition);

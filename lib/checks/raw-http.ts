@@ -9,6 +9,8 @@ import type { CheckResponse } from "./response.ts";
 const MAX_LINE_BYTES = 131_072;
 const MAX_HEADERS = 256;
 const LINE_FEED = 10;
+const USED_FIELD =
+  /^(content-(?:type|length|encoding)|transfer-encoding|location|set-cookie|age|x-cache|(?:cf-|x-)?cache-status):(.*)/i;
 
 export interface RawRequest {
   readonly method: string;
@@ -62,8 +64,7 @@ async function readHead(input: Input): Promise<{ status: number; headers: Header
   for (let count = 0; count < MAX_HEADERS; count++) {
     const field = await input.line();
     if (field === "") return { status, headers };
-    const [, name, value] =
-      /^(content-(?:type|length|encoding)|transfer-encoding|location|set-cookie):(.*)/i.exec(field) ?? [];
+    const [, name, value] = USED_FIELD.exec(field) ?? [];
     if (name) headers.set(name, (value ?? "").replace(/[^\t -~]+/g, encodeURI));
   }
   throw new HttpFault("not_http", "too many headers");

@@ -24,6 +24,8 @@ export interface CheckResponse {
 
 export interface Reading {
   readonly outcome: CheckOutcome;
+  /** Absent without a response. */
+  readonly headers?: CheckResponse["headers"];
   /** The decompressed body. Null if it was not needed, or could not be read to its end. */
   readonly bytes: Uint8Array | null;
 }
@@ -43,6 +45,7 @@ export async function readResponse(
 ): Promise<Reading> {
   const reading = (fault: BodyFault | null, bytes: Uint8Array | null = null): Reading => ({
     outcome: { kind: "answered", status, latencyMs, ...(fault && { body: fault }) },
+    headers,
     bytes,
   });
   if (!keepsBody && !statusPasses(status, options)) {

@@ -24,6 +24,14 @@ export function isRelayed(headers: ResponseHeaders, isOnCloudflare: boolean): bo
 
 /** The time of a cached response does not include the path to the cluster (RFC 9111 §5.1). */
 export function isCached(headers: ResponseHeaders): boolean {
-  const states = `${headers.get("cf-cache-status")} ${headers.get("x-cache")}`;
-  return Boolean(headers.get("age")) || /hit|stale|updating/i.test(states);
+  return Boolean(headers.get("age")) || isStored(headers);
+}
+
+/** Cloudflare, most other CDNs, nginx and RFC 9211. */
+const CACHE_STATES = ["cf-cache-status", "x-cache", "x-cache-status", "cache-status"];
+
+/** A cache has certainly answered. Varnish also sends `Age: 0` with a response that it has only passed on. */
+export function isStored(headers: ResponseHeaders): boolean {
+  const isHit = (name: string): boolean => /hit|stale|updating/i.test(headers.get(name) ?? "");
+  return Number(headers.get("age")) > 0 || CACHE_STATES.some(isHit);
 }

@@ -1,6 +1,6 @@
 /** Runs health checks on the real runtime against services that fail in different ways. */
 import { mkdtemp, rm } from "node:fs/promises";
-import { createServer as createHttpServer, type RequestListener } from "node:http";
+import { createServer as createHttpServer, type IncomingMessage, type RequestListener } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
@@ -287,4 +287,41 @@ test("a check with a host uses TLS, and its failures are diagnosed like any othe
   const closed = await http(() => undefined);
   await new Promise((resolve) => servers.at(-1)?.close(resolve));
   expect(await withHost(`http://127.0.0.1:${closed}/`)).toEqual({ kind: "refused" });
+});
+
+/** A CDN that has a 200 for the health page, and passes other requests to the origin. */
+function cdn(isHit: (request: IncomingMessage) => boolean, origin: number, marks: object): RequestListener {
+  return (request, answer) => {
+    if (isHit(request)) answer.writeHead(200, { ...marks }).end();
+    else answer.writeHead(origin).end();
+  };
+}
+const HIT = { "cf-cache-status": "HIT", age: "120" };
+const byUrl = ({ url }: IncomingMessage): boolean => url === "/";
+const byPath = ({ method }: IncomingMessage): boolean => method === "GET";
+
+test.each<[string, RequestListener, RegExp | null, string]>([
+  ["a dead copy", cdn(byUrl, 521, HIT), /HTTP 521/, "critical"],
+  ["a sick copy", cdn(byUrl, 500, { age: "1" }), /HTTP 500/, "critical"],
+  ["a working copy", cdn(byUrl, 200, HIT), null, "passing"],
+  ["a dead copy, whatever the query", cdn(byPath, 502, { "x-cache": "Hit from cloudfront" }), /HTTP 502/, "critical"],
+  ["a working copy, whatever the query", cdn(byPath, 405, HIT), null, "warning"],
+  ["a working copy, for one second", cdn(byPath, 502, { ...HIT, age: "1" }), null, "passing"],
+  ["any copy, whatever the method", cdn(() => true, 200, HIT), /gets past a cache/, "critical"],
+])("REG-146: a cached 200 in front of %s", async (_, answer, problem, state) => {
+  const url = `http://127.0.0.1:${await http(answer)}/`;
+  const expected = problem && expect.stringMatching(problem);
+  expect(await problems(url, {})).toEqual([expected, expected, expected]);
+  expect(judge(await check(url), { url, timeoutMs: 60_000 }).state).toBe(state);
+});
+
+test("a check sends one request unless a cache has answered it", async () => {
+  const asked: unknown[] = [];
+  const port = await http(({ url }, answer) => {
+    asked.push(url);
+    answer.writeHead(200, url === "/up?deep=1" ? HIT : { age: "0", "cf-cache-status": "DYNAMIC" }).end();
+  });
+  await check(`http://127.0.0.1:${port}/up`);
+  await check(`http://127.0.0.1:${port}/up?deep=1`);
+  expect(asked).toEqual(["/up", "/up?deep=1", expect.stringMatching(/^\/up\?deep=1&mpreg-check=[\w-]+$/)]);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { httpCheck } from "../../durable-objects/checks/http-check.ts";
+import { UNCACHED } from "../../lib/http/uncached.ts";
 import { callInZone, DESTINATION_HEADER } from "../../lib/proxy/relays.ts";
-import { UNCACHED } from "../base/proxy/transport.ts";
 import { relayCheck } from "./check-relay.ts";
 import { PEER_KEY } from "./region.test-helper.ts";
 import { FAR, hangs, World } from "./world.test-helper.ts";
@@ -44,6 +44,22 @@ test("cache: false keeps a file out of the cache", async () => {
   const world = new World({ cache: false });
   await world.visit("/bill.pdf");
   expect(world.received.cf).toEqual(UNCACHED);
+});
+
+test.each([
+  ["an anonymous read", undefined, true, {}, "GET"],
+  ["a read with only our own cookie", undefined, true, { cookie: "mpreg-0123abcd=1" }, "GET"],
+  ["a read with a cookie", undefined, false, { cookie: "session=anna" }, "GET"],
+  ["a read with a key", undefined, false, { "x-api-key": "anna" }, "GET"],
+  ["a range", undefined, false, { range: "bytes=5-9" }, "GET"],
+  ["a HEAD", undefined, false, {}, "HEAD"],
+  ["a read with a cookie", true, true, { cookie: "session=anna" }, "GET"],
+  ["a range", true, true, { range: "bytes=5-9" }, "GET"],
+  ["a HEAD", true, false, {}, "HEAD"],
+])("%s with cache: %s may use the cache: %s", async (_, cache, expected, headers, method) => {
+  const world = new World({ cache, affinity: "cookie" });
+  await world.visit("/bill.pdf", headers, { method });
+  expect(world.received.cf).toEqual(expected ? { vary: expect.anything() } : UNCACHED);
 });
 
 test("a stripped path is not cached under the URL of another service", async () => {

@@ -2,14 +2,15 @@
 
 import { sentHost } from "../../hub-core/services/declaration/host-header.ts";
 import { limitCodings } from "../../lib/http/codings.ts";
+import { UNCACHED } from "../../lib/http/uncached.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { overridden, overridesOf } from "../../lib/proxy/overrides.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { relayed } from "../../lib/proxy/relays.ts";
 import { Unsent } from "../../lib/proxy/transport.ts";
-import { isWebSocket } from "../../lib/proxy/upstream-request.ts";
+import { hasCredentials, isWebSocket } from "../../lib/proxy/upstream-request.ts";
 import type { AnswerEdit, RequestEdit } from "../../lib/visit/messages.ts";
-import { FetchTransport, UNCACHED } from "../base/proxy/transport.ts";
+import { FetchTransport } from "../base/proxy/transport.ts";
 import type { Scope } from "./follower.ts";
 import type { SiteVisit } from "./visit.ts";
 import type { Outbound, Visitor } from "./visitor.ts";
@@ -40,7 +41,9 @@ export class FetchVisitor implements Visitor<Response> {
     // Only from within its network does Cloudflare accept this header for a public copy (error 1000).
     if (!env.MPREG_SELF_HOSTED && visit.address) headers.set("cf-connecting-ip", visit.address);
     if (this.isUpgrade) headers.set("upgrade", "websocket");
-    const cf = service.rules.cache === false ? UNCACHED : CACHE;
+    // The cache keeps a personal file that lacks `Cache-Control`. Our own cookies and `request_headers` name no visitor.
+    const isPersonal = hasCredentials(visit.headers) && hasCredentials(headers);
+    const mayCache = service.rules.cache ?? !(isPersonal || headers.has("range"));
     return new FetchTransport({
       request,
       method,
@@ -50,8 +53,8 @@ export class FetchVisitor implements Visitor<Response> {
       clusters: env.CLUSTERS ?? null,
       tunnels: { env, namespace: service.namespace, site: visit, rules: service.rules },
       networks: privateNetworksOf(env),
-      cf,
-      direct(address, to, init) {
+      caching: mayCache ? CACHE : undefined,
+      direct(address, to, init, cf) {
         const { origin, host: own, base } = endpointOf(address);
         const { ca, host_header: rule } = service.rules;
         // No public authority certifies the name under which a local planet serves the site.

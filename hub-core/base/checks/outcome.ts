@@ -47,7 +47,16 @@ export type CheckFault = keyof typeof FAULTS;
 export const isCheckFault = (text: string | null): text is CheckFault => Object.hasOwn(FAULTS, text ?? "");
 
 /** The reason why a response body is not as required. */
-export type BodyFault = "unfinished" | "broken_off" | "too_long" | "text_missing" | "undecodable";
+export type BodyFault =
+  | "unfinished"
+  | "broken_off"
+  | "too_long"
+  | "text_missing"
+  | "undecodable"
+  /** A cache has answered, and another request has shown only that the server is there. */
+  | "cached"
+  /** A cache has answered every request. */
+  | "only_cached";
 
 export type CheckOutcome =
   | {
@@ -76,6 +85,8 @@ const BODY_FAULTS: Readonly<Record<BodyFault, (address: string, timeoutMs: Durat
   too_long: (address) => `the answer of ${address} had not ended after ${MAX_CHECK_BYTES >> 20} MiB`,
   text_missing: (address) => `the answer of ${address} does not contain the required text`,
   undecodable: (address) => `the answer of ${address} cannot be decompressed: use gzip, or no compression`,
+  cached: (address) => `the answer of ${address} comes from a cache: let the cache bypass this page`,
+  only_cached: (address) => `no request to ${address} gets past a cache: let the cache bypass this page`,
 };
 
 /** A check that takes more than this fraction of its timeout results in a warning. */
@@ -88,7 +99,7 @@ export interface Judgement {
   readonly detail: string;
 }
 
-/** Judges one check. It warns if the service works, but is slow, limits the rate of requests or talks endlessly. */
+/** Judges one check. It warns if the service works, but is slow, limits requests, talks endlessly or is behind a cache. */
 export function judge(outcome: CheckOutcome, { url, timeoutMs, options }: HttpCheck): Judgement {
   const problem = checkProblem(outcome, url, timeoutMs, options);
   const isAnswer = outcome.kind === "answered";
@@ -99,7 +110,7 @@ export function judge(outcome: CheckOutcome, { url, timeoutMs, options }: HttpCh
   const mayGoOn =
     isAnswer &&
     (statusPasses(outcome.status, options)
-      ? outcome.body === "too_long"
+      ? outcome.body === "too_long" || outcome.body === "cached"
       : outcome.status === 429 && !options?.status.length);
   return { state: mayGoOn ? "warning" : "critical", detail: problem };
 }

@@ -10,3 +10,10 @@ export function isPublicHost(hostname: string): boolean {
   // `process` unwraps IPv4-mapped IPv6 addresses.
   return ipaddr.process(host).range() === "unicast";
 }
+
+/** No server has an address that is reserved for documentation (RFC 2606, 3849 and 5737). */
+export function isExampleHost(hostname: string): boolean {
+  return /(^|\.)(example(\.(com|net|org))?|invalid)\.?$|^(192\.0\.2|198\.51\.100|203\.0\.113)\.\d+$|^\[2001:db8:/.test(
+    hostname,
+  );
+}

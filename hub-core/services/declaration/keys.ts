@@ -163,10 +163,11 @@ export const SERVICE = {
     "The authorities' certificates as PEM text, instead of `ca_file`. `mpreg export` uses this key.",
     EDGES,
   ),
-  cache: plain(z.boolean().optional(), "With `false`, no response is kept in Cloudflare's cache.", {
-    edges: true,
-    otherwise: "`true`",
-  }),
+  cache: plain(
+    z.boolean().optional(),
+    "With `true`, every `GET` may use [Cloudflare's cache](../sites/REQUESTS.md#cloudflares-cache). With `false`, none does.",
+    { edges: true, otherwise: "only without credentials and `Range`" },
+  ),
   public: plain(
     z.boolean().default(false),
     "With `true`, `/proxy` adds `request_headers` too, and uses [tunnels](../guides/PRIVATE-NETWORKS.md#tunnels) and private networks.",

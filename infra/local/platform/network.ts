@@ -24,7 +24,7 @@ const cache = new Map<string, Kept>();
 export function cached(send: Send): Send {
   return async (request) => {
     const { method, url, cf } = request as Request<unknown, RequestInitCfProperties>;
-    const isRefused = request.cache === "no-store" || Object.values(cf?.cacheTtlByStatus ?? {}).some((ttl) => ttl < 0);
+    const isRefused = request.cache === "no-store" || cf?.cacheLevel === "bypass";
     if (isRefused || method !== "GET" || !STATIC_FILE.test(new URL(url).pathname)) return send(request);
     let kept = cache.get(url);
     if (!kept || Date.now() - kept.at >= KEPT_MS) {

@@ -5,6 +5,7 @@ import { isTunnel } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { Log } from "../../../hub-core/base/telemetry/log-events.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { withDeadline } from "../../../lib/deadline.ts";
+import { UNCACHED } from "../../../lib/http/uncached.ts";
 import type { Target } from "../../../lib/proxy/candidates.ts";
 import { type Ending, endingOf, isOfCloudflare } from "../../../lib/proxy/ending.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
@@ -27,8 +28,6 @@ import { discardBody } from "../discard-body.ts";
 import { fenced } from "./fenced.ts";
 import { followed } from "./followed.ts";
 
-/** Disables Cloudflare's cache, which would otherwise share responses whose path looks like a static file. */
-export const UNCACHED = { cacheTtlByStatus: { "100-599": -1 } };
 /** Cloudflare gives up connecting after 19 s. A later 522 means that a request was sent and not acknowledged for 90 s. */
 const CONNECTS_WITHIN_MS: DurationMs = 30_000;
 
@@ -42,10 +41,15 @@ export interface Outgoing {
   /** Null if the request may not use tunnels. */
   readonly tunnels: Tunnels | null;
   readonly networks: PrivateNetworks;
-  /** Settings for Cloudflare's cache. */
-  readonly cf: RequestInitCfProperties;
+  /** Settings for Cloudflare's cache. Without them, the request bypasses it. */
+  readonly caching?: RequestInitCfProperties | undefined;
   /** Sends a request to an endpoint in another way than through `clusters`. Returns null if it has none. */
-  readonly direct?: (address: string, url: string, init: RequestInit) => Promise<Response> | null;
+  readonly direct?: (
+    address: string,
+    url: string,
+    init: RequestInit,
+    cf: RequestInitCfProperties,
+  ) => Promise<Response> | null;
   /** Asks for a listener even if the cluster has just answered. See `findListener`. */
   readonly provesAlways?: boolean;
   readonly log: Log;
@@ -108,12 +112,14 @@ export class FetchTransport implements Transport<Response> {
   }
 
   async #fetch(address: string, path: Outgoing["path"], init: RequestInit): Promise<Response> {
-    const { clusters, cf, direct, networks } = this.#outgoing;
+    const { clusters, caching, direct, networks } = this.#outgoing;
     const to = upstreamUrl(address, path);
     const network = networks.of(address);
     if (network) return network.fetch(to, init);
+    // The cache would fetch the whole file for a `HEAD`, and would answer a probe for a dead cluster.
+    const cf = (init.method !== "HEAD" && caching) || UNCACHED;
     const startedAt = Date.now();
-    const answer = await (direct?.(address, to, init) ??
+    const answer = await (direct?.(address, to, init, cf) ??
       (clusters ? clusters.fetch(to, init) : fetch(to, { ...init, cf })));
     if (answer.status !== 522 || Date.now() - startedAt > CONNECTS_WITHIN_MS) return answer;
     this.discard(answer);

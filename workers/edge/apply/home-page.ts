@@ -6,6 +6,7 @@ import type { HostChange } from "../../../hub-core/apply/host-changes.ts";
 import { checkOptionsOf } from "../../../hub-core/base/checks/options.ts";
 import { type CheckOutcome, checkProblem, type HttpCheck } from "../../../hub-core/base/checks/outcome.ts";
 import { isTunnel } from "../../../hub-core/base/network/endpoint-address.ts";
+import { isExampleHost } from "../../../hub-core/base/network/public-host.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { sentHost } from "../../../hub-core/services/declaration/host-header.ts";
 import { exampleOf } from "../../../hub-core/services/declaration/service-hosts.ts";
@@ -27,9 +28,6 @@ const TIMEOUT_MS: DurationMs = 3_000;
 const MAX_REDIRECTS = 5;
 /** A copy's response to a `Host`, from worst to best. It may withhold a page for another reason. */
 const GRADE = { unknown: 0, refused: 1, withheld: 2, served: 3 };
-/** No server has an address that is reserved for documentation (RFC 2606, 3849 and 5737). */
-const EXAMPLE =
-  /(^|\.)(example(\.(com|net|org))?|invalid)\.?$|^(192\.0\.2|198\.51\.100|203\.0\.113)\.\d+$|^\[2001:db8:/;
 
 /** A copy that is merely down or slow is left to its check. */
 export async function homePageFault(page: HomePage, ask: Ask): Promise<Finding | null> {
@@ -98,7 +96,7 @@ function gradeOf({ outcome, status }: Seen): number {
 }
 
 function isExample({ endpoint }: HomePage): boolean {
-  return EXAMPLE.test(endpointOf(endpoint).host) && !isTunnel(endpoint);
+  return isExampleHost(endpointOf(endpoint).host) && !isTunnel(endpoint);
 }
 
 function urlOf({ site, path }: HomePage): URL {

@@ -1,5 +1,7 @@
-import { beforeEach, expect, test, vi } from "vitest";
+import { createServer, type IncomingMessage } from "node:http";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { readRegistration } from "../../../../hub-core/services/files/registration-file.ts";
+import { listen } from "../../../base/runtime/listen.ts";
 import { testEdge } from "../edge.test-helper.ts";
 import { withFlags } from "./register.ts";
 
@@ -102,4 +104,32 @@ test.each([
   const body = withFlags(read.ok ? read.value : read.errors, flags);
   expect(body).toMatchObject({ health_check: { url, interval_ms: 2_000 } });
   expect(body).not.toHaveProperty("check");
+});
+
+const isFile = ({ url = "" }: IncomingMessage): boolean => url.endsWith(".pdf");
+
+test.each<[string, (request: IncomingMessage, isRepeated: boolean) => object, RegExp]>([
+  ["no cache", () => ({}), /^$/],
+  ["a cache that passes everything on", () => ({ "cf-cache-status": "DYNAMIC", age: "0" }), /^$/],
+  [
+    "a zone that caches files",
+    (request, isRepeated) => ({ "cf-cache-status": !isFile(request) ? "DYNAMIC" : isRepeated ? "HIT" : "MISS" }),
+    /^warning: a cache has answered http:.*\/shop\/mpreg-probe\.pdf, .*Bypass cache.*\n$/s,
+  ],
+  [
+    "a cached health page",
+    ({ url }) => (url === "/up" ? { age: "30" } : {}),
+    /^warning: a cache has answered .*\/up, /,
+  ],
+])("the warning about a copy behind %s", async (_, headersOf, expected) => {
+  const seen = new Set<unknown>();
+  const server = createServer((request, answer) => {
+    answer.writeHead(isFile(request) ? 404 : 200, { ...headersOf(request, seen.has(request.url)) }).end();
+    seen.add(request.url);
+  });
+  onTestFinished(() => server.close().closeAllConnections());
+  const endpoint = `http://127.0.0.1:${await listen(server, 0)}/shop`;
+  await edge.run(...`register --id a --service s --place Nairobi --check /up --endpoint ${endpoint}`.split(" "));
+  expect(remarks).toMatch(expected);
+  expect(seen.size).toBe(2);
 });

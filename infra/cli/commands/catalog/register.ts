@@ -30,6 +30,7 @@ import { DAY_MS, durationMs, spoken } from "../../parse-time.ts";
 import { mpregLine } from "../../shell.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { webAddress } from "../../web-address.ts";
+import { cacheWarning } from "./register-cache.ts";
 import { guardRegistration, heartbeatText, registeredAs, registrationIn } from "./register-guard.ts";
 import { explainMissingPlace, reportFirstCheck, serviceNotes } from "./register-notes.ts";
 
@@ -132,7 +133,9 @@ async function register(options: RegisterOptions, command: Command): Promise<voi
   const ambiguity = options.place && placeNote(placeFlag(options.place));
   if (ambiguity) progress(ambiguity);
   if (sent && !sent.coordinates) await explainMissingPlace(target, sent);
+  const cached = sent && cacheWarning(sent);
   if (sent?.health_check) await reportFirstCheck(target, hub, { sent, at: sentAt, before });
+  for (const warning of (await cached) ?? []) progress(warning);
   if ((json.health_check ?? json.check ?? json.ttl_ms) === undefined) {
     progress(
       `warning: ${id} has neither a check nor a ttl, so nobody will notice its failure. Add --check /health, or run mpreg agent beside it`,

@@ -16,7 +16,7 @@ import { type Door, ProxiedVisit } from "../../../../lib/visit/proxied-visit.ts"
 import { type StatedVisitor, visitOfCaller, visitOfStated } from "../../../../lib/visit/proxy-call.ts";
 import { FETCH_RULES, PROTECTED_RULES, PROXY_RULES, type VisitRules } from "../../../../lib/visit/rules.ts";
 import { defaultService, type Visit, type VisitedService } from "../../../../lib/visit/visit.ts";
-import { FetchTransport, UNCACHED } from "../../../base/proxy/transport.ts";
+import { FetchTransport } from "../../../base/proxy/transport.ts";
 import { opens } from "../../filters/auth/index.ts";
 import type { Call, EdgeBindings } from "../../filters/edge-env.ts";
 import { networkOf } from "../../filters/http/client-rate.ts";
@@ -183,7 +183,6 @@ function doorOf(
         clusters: env.clusters,
         tunnels: tunnelsOf !== null && env.tunnels ? { env: env.tunnels, namespace: tunnelsOf } : null,
         networks: env.privateNetworks,
-        cf: UNCACHED,
         log: env.telemetry.log,
         // A Worker that is tested on workerd should see writes fail over as they do on Cloudflare.
         provesAlways: (env.binding !== undefined || rules.provesEveryWrite) && !isSafe(method),
