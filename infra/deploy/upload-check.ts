@@ -120,17 +120,16 @@ async function namespaceRefusal(deployable: Deployable, { call, folder, warn }: 
   const declared = declaredCopy(settings, id);
   if (!declared) return null;
   const owner = { ...edgeOwner(region), script: call.name ?? settings.env?.[id]?.name ?? scriptOf(id) };
-  const unchecked = (reason: string): null => {
+  // With a flag that selects the account, only wrangler knows which one it is.
+  const account = call.hasOwnAccount ? null : await findAccount(deployable, warn, call).catch(() => null);
+  if (account === null) {
     if (declared.id === undefined)
       warn(
-        `warning: ${reason}. At a first upload, wrangler creates the KV namespace of ${id} outside ${jurisdiction}. To check it, run npx --no-install mpreg plan`,
+        `warning: the account of this call is unknown. At a first upload, wrangler creates the KV namespace of ${id} outside ${jurisdiction}. To check it, run npx --no-install mpreg plan`,
       );
     return null;
-  };
-  if (call.hasOwnAccount) return unchecked("only wrangler knows the account of this call");
+  }
   try {
-    const account = await findAccount(deployable, warn, call);
-    if (account === null) return unchecked("wrangler is not logged in");
     const choice = await chooseCopy(account, owner, declared.id);
     if (choice.warning) warn(`warning: ${choice.warning}`);
     if (choice.action === "keep") return null;
@@ -145,7 +144,7 @@ async function namespaceRefusal(deployable: Deployable, { call, folder, warn }: 
     await writeWhole(config, edited);
     return `${found}, which is now in ${name}. Commit that file, and run this command again.`;
   } catch (error) {
-    if (!(error instanceof AccountProblem || error instanceof WranglerFailed)) throw error;
+    if (!(error instanceof AccountProblem)) throw error;
     return declared.id === undefined ? `The KV namespace of ${id} must be in ${jurisdiction}: ${error.message}` : null;
   }
 }

@@ -11,21 +11,26 @@ import { type Check, type Finding, messageOf, ok } from "./check.ts";
 import { type Contact, contact } from "./edges.ts";
 import type { Session, SessionOptions } from "./session.ts";
 
-/** How long a run may wait for addresses in total. The rest of its time limit is enough for the checks. */
+/** How long a run may wait for addresses in total. */
 const SPREAD_WITHIN_MS = 120_000;
 /** The least wait for an address at which no request reaches a Worker. It may never have been deployed. */
 const ABSENT_WITHIN_MS = 45_000;
 /** How often a check is repeated for pages that only the check gets. A rule or a proxy may send those for good. */
 const UNEXPLAINED_REPEATS = 2;
 
+export interface AddressOptions extends SessionOptions {
+  /** Stops the clock of the run's time limit, until the returned function is called. */
+  readonly pauseLimit?: () => () => void;
+}
+
 export class NewAddresses {
-  readonly #options: SessionOptions;
+  readonly #options: AddressOptions;
   readonly #onWait: () => void;
   readonly #settled = new Set<string>();
   #unsettled: readonly string[] = [];
   #waitedMs = 0;
 
-  constructor(options: SessionOptions, onWait: () => void) {
+  constructor(options: AddressOptions, onWait: () => void) {
     this.#options = options;
     this.#onWait = onWait;
   }
@@ -87,13 +92,15 @@ export class NewAddresses {
   }
 
   async #mayRepeat(probes: readonly AddressProbe[], isSuspected: boolean): Promise<boolean> {
-    const { waitMs, signal } = this.#options;
+    const { waitMs, signal, pauseLimit } = this.#options;
     const withinMs = waitMs === 0 ? 0 : Math.max(waitMs, SPREAD_WITHIN_MS) - this.#waitedMs;
     if (probes.length === 0 || withinMs <= 0 || this.#unsettled.length > 0 || signal.aborted) return false;
     const startedAt = Date.now();
     const absentWithinMs = Math.max(waitMs, ABSENT_WITHIN_MS);
     const patience = { withinMs, absentWithinMs, isSuspected, signal, onPage: this.#onWait };
+    const resumeLimit = pauseLimit?.();
     const { settled, unsettled } = await awaitSpread(probes, patience);
+    resumeLimit?.();
     this.#waitedMs += Date.now() - startedAt;
     for (const name of settled) this.#settled.add(name);
     this.#unsettled = unsettled;

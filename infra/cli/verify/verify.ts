@@ -5,7 +5,7 @@ import { type Check, type Finding, failed, messageOf } from "./check.ts";
 import { cluster, routing } from "./clusters.ts";
 import { brokenEdges } from "./edges.ts";
 import { chains, links, upgrades } from "./network.ts";
-import { NewAddresses } from "./new-addresses.ts";
+import { type AddressOptions, NewAddresses } from "./new-addresses.ts";
 import { clock, hibernation, placement } from "./objects.ts";
 import { networks } from "./private-networks.ts";
 import { Session, type SessionOptions } from "./session.ts";
@@ -63,7 +63,7 @@ export interface Report {
   readonly checks: readonly CheckResult[];
 }
 
-export interface VerifyOptions extends SessionOptions {
+export interface VerifyOptions extends AddressOptions {
   readonly only: readonly CheckName[];
   readonly onStart: (check: CheckResult["check"]) => void;
   readonly onResult: (result: CheckResult) => void;

@@ -26,7 +26,7 @@ import {
 } from "../../verify/verify.ts";
 import { edgeUrl, webAddress } from "../../web-address.ts";
 
-/** Time limit for all checks. With the last request and the cleanup, the command ends within five minutes. */
+/** Time limit for all checks. With the last request and the cleanup, the command ends within five minutes. A wait for new addresses does not count. */
 const TIME_LIMIT_MS = 210_000;
 
 /** A new host needs its DNS record and its certificate. */
@@ -65,7 +65,7 @@ async function run(urls: readonly string[], flags: Flags): Promise<void> {
     clusterUrl,
     sites: sites ?? addressesOf((await deployedHosts(edges[0].url, flags.stateDir)) ?? []),
     edges,
-    signal: stopSignal(),
+    ...stopping(),
     onStart: (check) => {
       if (process.stderr.isTTY) step(`checking ${check}`);
     },
@@ -90,7 +90,7 @@ export function verifyDeployment(edges: VerifyOptions["edges"], sites: readonly 
     clusterUrl: undefined,
     sites,
     edges,
-    signal: stopSignal(),
+    ...stopping(),
     onStart: (check) => step(`verifying ${check}`),
     onResult: (result) => {
       endSteps();
@@ -122,10 +122,21 @@ async function edgesOf(urls: readonly string[], flags: Flags): Promise<VerifyOpt
   return [entry, ...rest];
 }
 
-/** Returns a signal that aborts the checks on Ctrl-C. The process keeps running, so that it can clean up. */
-function stopSignal(): AbortSignal {
+/** Returns a signal that aborts the checks on Ctrl-C or at the time limit. The process keeps running, so that it can clean up. */
+function stopping(): Pick<VerifyOptions, "signal" | "pauseLimit"> {
   const stop = new AbortController();
-  setTimeout(() => stop.abort(new Error("the time limit was reached")), TIME_LIMIT_MS).unref();
+  let endsAt = Date.now() + TIME_LIMIT_MS;
+  const arm = (): NodeJS.Timeout =>
+    setTimeout(() => stop.abort(new Error("the time limit was reached")), Math.max(0, endsAt - Date.now())).unref();
+  let timer = arm();
+  const pauseLimit = (): (() => void) => {
+    const pausedAt = Date.now();
+    clearTimeout(timer);
+    return () => {
+      endsAt += Date.now() - pausedAt;
+      timer = arm();
+    };
+  };
   onStopSignal(
     () => {
       progress("stopping after the cleanup");
@@ -133,7 +144,7 @@ function stopSignal(): AbortSignal {
     },
     () => process.exit(EXIT.failed),
   );
-  return stop.signal;
+  return { signal: stop.signal, pauseLimit };
 }
 
 function resultText({ check, status, expected, findings }: CheckResult): string {
