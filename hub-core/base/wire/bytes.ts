@@ -21,7 +21,6 @@ const MAX_COPIED_CHARS = 1_024;
 
 export class Writer {
   #bytes: Uint8Array;
-  #view: DataView | null = null;
   #length = 0;
   #version: number;
 
@@ -65,13 +64,6 @@ export class Writer {
     this.#bytes[this.#length++] = rest;
   }
 
-  f64(value: number): void {
-    this.#reserve(8);
-    this.#view ??= new DataView(this.#bytes.buffer);
-    this.#view.setFloat64(this.#length, value, true);
-    this.#length += 8;
-  }
-
   raw(value: Uint8Array): void {
     this.#reserve(value.length);
     this.#bytes.set(value, this.#length);
@@ -100,12 +92,6 @@ export class Writer {
     this.raw(utf8);
   }
 
-  prepend(value: Uint8Array): void {
-    this.#reserve(value.length);
-    this.#bytes.copyWithin(value.length, 0, this.#length).set(value);
-    this.#length += value.length;
-  }
-
   /** Truncates the output to `length` bytes. */
   cut(length: number): void {
     this.#length = Math.min(this.#length, length);
@@ -119,12 +105,6 @@ export class Writer {
   /** Returns the output from offset `start` without a copy. It is valid until the next write. */
   since(start: number): Uint8Array {
     return this.#bytes.subarray(start, this.#length);
-  }
-
-  /** Returns the output, without a copy unless most of the buffer is unused. The writer must not be used again. */
-  release(): Uint8Array<ArrayBuffer> {
-    if (this.#length < this.#bytes.length / 2) return this.finish();
-    return this.#bytes.subarray(0, this.#length) as Uint8Array<ArrayBuffer>;
   }
 
   #ascii(value: string): boolean {
@@ -147,8 +127,19 @@ export class Writer {
     const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;
-    this.#view = null;
   }
+}
+
+export function prepend(writer: Writer, value: Uint8Array): void {
+  const { length } = writer;
+  writer.raw(value);
+  writer.since(0).copyWithin(value.length, 0, length).set(value);
+}
+
+/** Returns the output, without a copy unless most of the buffer is unused. The writer must not be used again. */
+export function release(writer: Writer): Uint8Array<ArrayBuffer> {
+  const output = writer.since(0) as Uint8Array<ArrayBuffer>;
+  return output.length < output.buffer.byteLength / 2 ? writer.finish() : output;
 }
 
 /** Size of the cache of recent texts. The same ids are decoded repeatedly. */
@@ -169,6 +160,11 @@ export class Reader {
     this.kinds = kinds;
     this.version = version;
     this.#bytes = bytes;
+  }
+
+  /** All bytes, including those that have been read. */
+  get input(): Uint8Array {
+    return this.#bytes;
   }
 
   get remaining(): number {
@@ -202,13 +198,6 @@ export class Reader {
       scale *= 0x80;
     }
     throw new DecodeError("integer of more than 8 bytes");
-  }
-
-  f64(): number {
-    this.#need(8);
-    const value = new DataView(this.#bytes.buffer, this.#bytes.byteOffset + this.#at, 8).getFloat64(0, true);
-    this.#at += 8;
-    return value;
   }
 
   raw(length: number): Uint8Array {
@@ -251,25 +240,9 @@ export class Reader {
     return this.since(start);
   }
 
-  /** A hash of the next bytes, up to `length` of them. */
-  hashAhead(length: number): number {
-    return hashBytes(this.#bytes, this.#at, length);
-  }
-
   /** Peeks at the next byte. Returns 0 at the end of the input. */
   get next(): number {
     return this.#bytes[this.#at] ?? 0;
-  }
-
-  /** Consumes the next bytes if they equal `expected`, and returns whether they did. */
-  skip(expected: Uint8Array): boolean {
-    const { length } = expected;
-    if (length > this.remaining) return false;
-    const bytes = this.#bytes;
-    const at = this.#at;
-    for (let i = 0; i < length; i++) if (bytes[at + i] !== expected[i]) return false;
-    this.#at += length;
-    return true;
   }
 
   /** Returns the bytes read since offset `start`, without a copy. */
@@ -290,6 +263,17 @@ export function interned(text: string): string {
   const keyed: Record<string, boolean> = Object.create(null);
   keyed[text] = true;
   return Object.keys(keyed)[0] as string;
+}
+
+/** Each character is an argument of one call, and the stack limits their number. */
+const ARGUMENTS_PER_CALL = 8_192;
+
+/** A text with one character for each byte. */
+export function binaryOf(bytes: Uint8Array): string {
+  let binary = "";
+  for (let at = 0; at < bytes.length; at += ARGUMENTS_PER_CALL)
+    binary += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + ARGUMENTS_PER_CALL));
+  return binary;
 }
 
 function decodeText(bytes: Uint8Array): string {

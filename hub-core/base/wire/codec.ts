@@ -69,10 +69,19 @@ export const bool: Codec<boolean> = {
   },
 };
 
+const double = /* @__PURE__ */ new Uint8Array(8);
+const doubleView = /* @__PURE__ */ (() => new DataView(double.buffer))();
+
 /** A finite double-precision number. */
 export const f64: Codec<number> = {
-  write: (w, value) => w.f64(value),
-  read: (r) => finite(r.f64()),
+  write: (w, value) => {
+    doubleView.setFloat64(0, value, true);
+    w.raw(double);
+  },
+  read: (r) => {
+    double.set(r.view(double.length));
+    return finite(doubleView.getFloat64(0, true));
+  },
 };
 
 /** A fixed-point number with a precision of 1/`steps`, within ±2⁵²/`steps`. */
@@ -213,8 +222,8 @@ type UnionOf<V> = {
   [K in keyof V]: V[K] extends Variant<infer F> ? { readonly kind: K } & StructOf<F> : never;
 }[keyof V];
 
-/** A field that takes no bytes, because the union's tag implies its value. */
-export function constant<const T extends string>(value: T): Codec<T> {
+/** A field that takes no bytes, because a union's tag or a layout implies its value. */
+export function constant<const T>(value: T): Codec<T> {
   return { write: () => undefined, read: () => value };
 }
 

@@ -1,5 +1,5 @@
 /** Wire format of the decisions that merge apart from a cluster's definition. `registry/model` merges them. */
-import { bool, type Codec, type Decoded, list, nullable, oneOf, struct, text, uint } from "./codec.ts";
+import { bool, type Codec, constant, type Decoded, list, nullable, oneOf, struct, text, uint } from "./codec.ts";
 import { RECEIPTS_SINCE, WINDOW_PLANS_SINCE } from "./versions.ts";
 
 export const MAX_OTHER_NAMESPACES = 8;
@@ -38,12 +38,15 @@ const other = { namespace: text(NAME_BYTES), upTo: uint, hasLost: bool, keptUnti
 /** `kind` says how the last of them has ended. Only an expiry has an `incarnation`. */
 const rare = { instanceDrain, kind: oneOf(["removed", "expired", "replaced"]), incarnation: uint };
 
-const omitted = <T>(value: T): Codec<T> => ({ write: () => {}, read: () => value });
 const layoutWith = (more: typeof rare) =>
   struct({ drain, instanceDrain, window, others: list(struct({ ...other, ...more }), MAX_OTHER_NAMESPACES) });
 
 const LAYOUTS = {
-  usual: layoutWith({ instanceDrain: omitted(NO_INSTANCE_DRAIN), kind: omitted("removed"), incarnation: omitted(0) }),
+  usual: layoutWith({
+    instanceDrain: constant(NO_INSTANCE_DRAIN),
+    kind: constant("removed"),
+    incarnation: constant(0),
+  }),
   whole: layoutWith(rare),
 };
 const layout = oneOf(["none", "usual", "whole", "planned", "receipted"]);

@@ -4,7 +4,7 @@
  * costs 12 bytes more than its content and a typed array about 100.
  */
 import { isSame } from "../json/shared-values.ts";
-import { interned } from "./bytes.ts";
+import { binaryOf, interned } from "./bytes.ts";
 import { blankOf, type Codec, type Fields, Reader, type StructOf, Writer } from "./codec.ts";
 import { NEWEST_VERSION } from "./versions.ts";
 
@@ -147,12 +147,6 @@ class SlicingReader extends Reader {
   }
 }
 
-/** Each character is an argument of one call, and the stack limits their number. */
-const CHUNK_BYTES = 8_192;
-
 export function stringOf(bytes: Uint8Array): string {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += CHUNK_BYTES)
-    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + CHUNK_BYTES));
-  return interned(text);
+  return interned(binaryOf(bytes));
 }

@@ -2,9 +2,9 @@
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
 import { covers, type Namespaces } from "../../base/namespaces.ts";
 import type { ClusterId } from "../../base/types.ts";
+import { binaryOf } from "../../base/wire/bytes.ts";
 import { clusterItem, encodeItems } from "./items.ts";
 import { type Fingerprint, fingerprintOf } from "./sketch.ts";
-import { binaryOf } from "./slice-updates.ts";
 
 interface Entry {
   readonly id: ClusterId;

@@ -1,10 +1,11 @@
 /** Public API of the mirror. Other modules import only this file. */
 
+export { binaryOf } from "../../base/wire/bytes.ts";
 export { Follower } from "./follower.ts";
 export { HeldClusters } from "./held-clusters.ts";
 export { decodeItems, encodeItems, type Item } from "./items.ts";
 export { Majority } from "./minority.ts";
-export { Mirror } from "./mirror.ts";
+export { inherit, Mirror } from "./mirror.ts";
 export {
   type Delta,
   type MirrorAnswer,
@@ -19,7 +20,6 @@ export { CELL_BYTES, MAX_CELLS } from "./sketch.ts";
 export { MAX_SLICE_NAMES, SliceCopy } from "./slice-copy.ts";
 export { SliceSource } from "./slice-source.ts";
 export {
-  binaryOf,
   bytesOf,
   completeSlice,
   type Holding,

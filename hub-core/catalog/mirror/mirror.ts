@@ -37,31 +37,15 @@ export class Mirror implements CatalogView {
     this.#version = answer.version;
     this.#networkVersion = answer.network_version;
     this.#changedAt = answer.changed_at;
-    for (const item of decodeItems(answer.whole ?? answer.changes, answer.protocol_version)) this.#take(item);
-    if (answer.whole) for (const item of decodeItems(answer.changes, answer.protocol_version)) this.#take(item);
-    for (const item of readSupplement(answer.supplement)) this.#take(item);
+    for (const item of decodeItems(answer.whole ?? answer.changes, answer.protocol_version)) this.take(item);
+    if (answer.whole) for (const item of decodeItems(answer.changes, answer.protocol_version)) this.take(item);
+    for (const item of readSupplement(answer.supplement)) this.take(item);
     this.#journal = new ChangeJournal(JOURNAL_ENTRIES, answer.version);
   }
 
   /** Adds a snapshot part. The mirror is inconsistent until all parts and the subsequent changes are applied. */
   add({ protocol_version, whole }: MirrorAnswer): void {
-    for (const item of decodeItems(whole ?? NOTHING, protocol_version)) this.#take(item);
-  }
-
-  /**
-   * Takes over the clusters of `owners` that this new mirror lacks. Nobody checks them, so they are a last resort. Returns
-   * the owners that had any.
-   */
-  inherit(former: Mirror, owners: readonly HubId[]): HubId[] {
-    const inherited = new Set<HubId>();
-    for (const { owner, record } of former.clusters()) {
-      if (!owners.includes(owner) || this.cluster(record.clusterId)) continue;
-      this.#clusters.put({ owner, vouched: false, record });
-      inherited.add(owner);
-      const hub = former.#hubs.get(owner);
-      if (hub && !this.#hubs.has(owner)) this.#hubs.set(owner, { ...hub, view: { ...hub.view, state: "failed" } });
-    }
-    return [...inherited];
+    for (const item of decodeItems(whole ?? NOTHING, protocol_version)) this.take(item);
   }
 
   get isWhole(): boolean {
@@ -86,7 +70,7 @@ export class Mirror implements CatalogView {
     this.#cover(only);
     for (const item of items) {
       if (only && item.kind === "gone" && item.what === "cluster" && !this.cluster(item.name)) continue;
-      const cluster = this.#take(item);
+      const cluster = this.take(item);
       if (cluster !== null) this.#journal.add(version, cluster);
     }
   }
@@ -180,7 +164,7 @@ export class Mirror implements CatalogView {
   }
 
   /** Applies an item. Returns the cluster's id if the item concerns a cluster. */
-  #take(item: Item): ClusterId | null {
+  take(item: Item): ClusterId | null {
     switch (item.kind) {
       case "cluster": {
         const { owner, vouched, record } = item;
@@ -230,4 +214,20 @@ export class Mirror implements CatalogView {
         return unreachable(what);
     }
   }
+}
+
+/**
+ * Gives a new mirror the clusters of `owners` that it lacks. Nobody checks them, so they are a last resort. Returns the
+ * owners that had any. It is no method, because site Workers would have to load it.
+ */
+export function inherit(mirror: Mirror, former: Mirror, owners: readonly HubId[]): HubId[] {
+  const inherited = new Set<HubId>();
+  for (const { owner, record } of former.clusters()) {
+    if (!owners.includes(owner) || mirror.cluster(record.clusterId)) continue;
+    mirror.take({ kind: "cluster", owner, vouched: false, record });
+    inherited.add(owner);
+    const hub = former.hub(owner);
+    if (hub && !mirror.hub(owner)) mirror.take({ ...hub, kind: "hub", state: "failed", since: former.hubSince(owner) });
+  }
+  return [...inherited];
 }

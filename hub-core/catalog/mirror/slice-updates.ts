@@ -1,5 +1,6 @@
 /** The updates of a slice, and how a caller asks for one and combines it with the sections that it has. */
 import type { HubId, Millis } from "../../base/types.ts";
+import { binaryOf } from "../../base/wire/bytes.ts";
 import { DecodeError } from "../../base/wire/codec.ts";
 import { encodeItems, type Item, splitItems } from "./items.ts";
 import { CELL_BYTES, digestOf, type Fingerprint, fingerprintOf, LEAST_CELLS, MAX_CELLS, toggle } from "./sketch.ts";
@@ -38,16 +39,8 @@ export interface Piece {
   readonly print: Fingerprint;
 }
 
-const ARGUMENTS_PER_CALL = 8_192;
 /** Sections are plain data, because some callers store them. */
 const decoded = new WeakMap<SentSection, readonly Piece[]>();
-
-export function binaryOf(bytes: Uint8Array): string {
-  let binary = "";
-  for (let at = 0; at < bytes.length; at += ARGUMENTS_PER_CALL)
-    binary += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + ARGUMENTS_PER_CALL));
-  return binary;
-}
 
 export function bytesOf(base64: string): Uint8Array<ArrayBuffer> {
   const binary = atob(base64);

@@ -8,6 +8,7 @@ import type { HubId, Millis } from "../../../hub-core/base/types.ts";
 import { DecodeError } from "../../../hub-core/base/wire/codec.ts";
 import {
   Follower,
+  inherit,
   type Mirror,
   type MirrorAnswer,
   type MirrorRequest,
@@ -169,8 +170,9 @@ export class FollowedCatalog {
     }
     const { lacks = [], splits = {} } = answer;
     if (!isSame(splits, this.splits)) this.splits = splits;
-    if (follower.mirror !== former)
-      this.inherited = (this.#inherits && former && lacks.length > 0 && follower.mirror?.inherit(former, lacks)) || [];
+    const { mirror } = follower;
+    if (mirror !== former)
+      this.inherited = this.#inherits && mirror && former && lacks.length > 0 ? inherit(mirror, former, lacks) : [];
     this.#needsSnapshot = this.inherited.some((hub) => !lacks.includes(hub));
     this.#cutOffSince = answer.cut_off_since ?? null;
     this.#synced = answer.synced;
