@@ -95,7 +95,7 @@ async function send<A extends Answer>(passage: Passage<A>, payload: Payload): Pr
 
 async function awaitFence({ keeper, source }: Leases): Promise<Fence | undefined> {
   const lease = await keeper.wait(source);
-  return lease ? new Fence(keeper, source, lease) : undefined;
+  return lease ? new Fence(source, lease) : undefined;
 }
 
 function senderOf<A extends Answer>(passage: Passage<A>, payload: Payload, choice: Choice, fence?: Fence): Send<A> {

@@ -19,11 +19,14 @@ export class StatsByService {
   readonly #of = new BoundedMap<string, ServiceStats>(MAX_SERVICES);
   readonly #clock = new ClockWatch();
 
-  /** Call only for services that exist, so that clients cannot evict entries with invented names. */
-  of(namespace: string, service: string): ServiceStats {
+  /**
+   * Call only for services that exist, so that clients cannot evict entries with invented names. In a Worker, `now` must
+   * come from its `IsolateClock`.
+   */
+  of(namespace: string, service: string, now: Millis): ServiceStats {
     const key = `${namespace}/${service}`;
     // An agent proxies with this code too, and nothing restarts it after a step.
-    if (this.#clock.hasSteppedBack(Date.now())) this.#of.clear();
+    if (this.#clock.hasSteppedBack(now)) this.#of.clear();
     const known = this.#of.get(key);
     if (known) return known;
     const fresh = { outliers: new Outliers(), queues: new Queues(), times: new AnswerTimes() };

@@ -2,6 +2,7 @@
 import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import {
+  JITTER_MS,
   type Lease,
   LeaseHolder,
   type Leases,
@@ -9,9 +10,14 @@ import {
   type ServiceName,
   serviceKey,
 } from "../../hub-core/services/active/lease.ts";
-import { sleep } from "../waits.ts";
+import { IsolateClock } from "../isolate-clock.ts";
+import { nextTurn, sleep } from "../waits.ts";
 
-export type ValidLease = Lease & { readonly cluster_id: ClusterId };
+export interface ValidLease extends Lease {
+  readonly cluster_id: ClusterId;
+  /** The keeper that holds and renews it. */
+  readonly keeper: LeaseKeeper;
+}
 
 /** One request's access to the lease of its service. Workers cannot share connections between requests. */
 export interface LeaseSource extends ServiceName {
@@ -40,7 +46,7 @@ const IDLE_MS: DurationMs = 5_000;
 const POLLS: Backoff = { firstMs: 2, longestMs: 25 };
 
 export class LeaseKeeper {
-  readonly #now: () => Millis;
+  readonly clock: IsolateClock;
   readonly #holder = new LeaseHolder();
   /** Since when each service has had neither a lease nor a known change. */
   readonly #doubtedSince = new Map<string, Millis>();
@@ -49,8 +55,8 @@ export class LeaseKeeper {
   #renewMs: DurationMs = RETRY_MS;
   #turn = 0;
 
-  constructor(now: () => Millis = () => Date.now()) {
-    this.#now = now;
+  constructor(clock: IsolateClock) {
+    this.clock = clock;
   }
 
   get renewMs(): DurationMs {
@@ -59,23 +65,28 @@ export class LeaseKeeper {
 
   /** The remaining time of all leases, for another keeper. */
   get all(): Leases {
-    return { leases: this.#holder.all(this.#now()), renew_ms: this.#renewMs };
+    return { leases: this.#holder.all(this.clock.now()), renew_ms: this.#renewMs };
   }
 
   of({ namespace, service }: ServiceName): Lease | undefined {
-    return this.#holder.of(namespace, service, this.#now());
+    return this.#holder.of(namespace, service, this.clock.now());
   }
 
   /** Returns null if the active cluster is unknown. It polls, because a promise of a cancelled request never settles. */
   async wait(source: LeaseSource): Promise<ValidLease | null> {
+    if (this.clock.lagMs > JITTER_MS) await nextTurn();
+    // This request cannot tell a pause from a step. It trusts no lease of the others, and ends none of theirs.
+    if (this.clock.lagMs > JITTER_MS) return new LeaseKeeper(new IsolateClock()).wait(source);
     const key = serviceKey(source);
+    const watchSteps = this.clock.stepWatch();
     for (let polls = 0, waitedMs = 0; waitedMs < HOLD_MS; polls++) {
+      watchSteps();
       this.renew(source);
       const lease = this.of(source);
       const isValid = lease !== undefined && lease.valid_ms > (lease.is_changing ? DRAIN_MS : CLOSE_EARLY_MS);
       if (isValid || lease?.is_changing) this.#doubtedSince.delete(key);
-      else if (!this.#doubtedSince.has(key)) this.#doubtedSince.set(key, this.#now());
-      if (isValid) return lease as ValidLease;
+      else if (!this.#doubtedSince.has(key)) this.#doubtedSince.set(key, this.clock.now());
+      if (isValid) return { ...lease, keeper: this } as ValidLease;
       if (this.#hasGivenUp(source)) return null;
       const pauseMs = delayOf(POLLS, polls);
       waitedMs += pauseMs;
@@ -86,7 +97,7 @@ export class LeaseKeeper {
 
   /** Starts a call if one is due, and returns it. Calls overlap, so that a silent source delays no other. */
   renew(source: LeaseSource): Promise<void> | null {
-    const now = this.#now();
+    const now = this.clock.now();
     // The clock may have been set back.
     const sinceMs = Math.abs(now - this.#askedAt);
     const isShort = this.#isShort(source);
@@ -101,19 +112,19 @@ export class LeaseKeeper {
   }
 
   async #ask(source: LeaseSource, turn: number): Promise<void> {
-    const ticket = this.#holder.ticket(this.#now());
+    const ticket = this.#holder.ticket(this.clock.now());
     const answer = await source.ask(turn).catch(() => null);
     const wasShort = this.#isShort(source);
     // A failure also makes the holder forget an expired lease, and the change that it announced.
-    this.#holder.take(answer?.leases ?? [], ticket, this.#now());
+    this.#holder.take(answer?.leases ?? [], ticket, this.clock.now());
     this.#renewMs = answer?.renew_ms ?? this.#renewMs;
     const isAnnounced = answer?.leases.some((one) => one.is_changing && serviceKey(one) === serviceKey(source));
     if (isAnnounced ? !this.#isFollowingChange : wasShort && !this.#isShort(source)) this.#turn = turn;
-    if (isAnnounced) this.#announcedAt = this.#now();
+    if (isAnnounced) this.#announcedAt = this.clock.now();
   }
 
   get #isFollowingChange(): boolean {
-    return Math.abs(this.#now() - this.#announcedAt) < SILENT_MS;
+    return Math.abs(this.clock.now() - this.#announcedAt) < SILENT_MS;
   }
 
   #isShort(name: ServiceName): boolean {
@@ -122,6 +133,6 @@ export class LeaseKeeper {
 
   #hasGivenUp(name: ServiceName): boolean {
     const since = this.#doubtedSince.get(serviceKey(name));
-    return since !== undefined && this.#now() - since >= DOUBT_MS;
+    return since !== undefined && this.clock.now() - since >= DOUBT_MS;
   }
 }

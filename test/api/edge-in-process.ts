@@ -5,6 +5,7 @@ import { type Env, readDeployment } from "../../durable-objects/deployment/index
 import type { Reply } from "../../hub-core/base/problem.ts";
 import { invariant } from "../../hub-core/base/types.ts";
 import type { Hub, Question } from "../../hub-core/hub/index.ts";
+import { IsolateClock } from "../../lib/isolate-clock.ts";
 import { PrivateNetworks } from "../../lib/proxy/private-networks.ts";
 import { findWorldPlace, withFederation } from "../../workers/base/position/index.ts";
 import { continued } from "../../workers/base/telemetry/index.ts";
@@ -83,10 +84,12 @@ export async function startEdge(
     hubs: new Hubs({ candidates: ["global-hub"], telemetry, stubOf: () => stub }),
     keep: () => undefined,
   };
+  const clock = new IsolateClock();
   const newSync = (): HubSync =>
     new HubSync({
       hubs: ["global-hub"],
       deployment,
+      clock,
       peerKeys: [],
       kv: undefined,
       isOnCloudflare: false,
@@ -97,10 +100,11 @@ export async function startEdge(
     });
   const mirrored: EdgeBindings["mirrored"] = () => newSync().loaded(client);
   const lastVerdict: HubSync["lastVerdict"] = (caller) => (isRevocable(caller) ? "unknown" : "valid");
-  const feature = new ServiceState(env as unknown as Env, deployment);
+  const feature = new ServiceState(env as unknown as Env, deployment, clock);
   feature.rules = new HeldSites({ digest: "", rules: [] });
   const bindings: Omit<EdgeBindings, "caller" | "hubs"> = {
     deployment,
+    clock,
     telemetry,
     addressed: null,
     // No mirror, because it would not share the hub's virtual clock.

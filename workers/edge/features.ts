@@ -23,7 +23,7 @@ const routes = [
 
 export const features: EdgeFeature<(typeof routes)[number]> = {
   routes,
-  stateOf: (env, deployment) => new ServiceState(env, deployment),
+  stateOf: (env, deployment, clock) => new ServiceState(env, deployment, clock),
   select: selectSite,
   isPeer: (path, token, peerKeys) => path.startsWith(FEED_PATH) && isFeedToken(token, peerKeys),
   largeBodies: [

@@ -18,6 +18,7 @@ import { withDeadline } from "../../lib/deadline.ts";
 import { peerKeysOf } from "../../lib/env.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import { edgeUrl } from "../../lib/http/peer-address.ts";
+import { IsolateClock } from "../../lib/isolate-clock.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { LeaseKeeper } from "../../lib/single-active/lease-keeper.ts";
 import { USER_AGENT } from "../../lib/version.ts";
@@ -57,12 +58,13 @@ const MAX_REPORTS = 128;
 
 export class Follower {
   readonly traffic = new TrafficOutbox(() => crypto.randomUUID());
-  readonly leases = new LeaseKeeper();
+  readonly clock = new IsolateClock();
+  readonly leases = new LeaseKeeper(this.clock);
   #catalog: SiteCatalog | null = null;
   readonly #stored = new StoredCopy<Snapshot>();
   readonly #shared = new SharedCopy<Snapshot>();
   #pace = new Pace();
-  readonly #clock = new ClockWatch();
+  readonly #steps = new ClockWatch();
   /** When each region has last failed, by its URL. */
   #failedAt = new Map<string, Millis>();
   readonly #unreachable = new Map<ClusterId, HubId>();
@@ -92,7 +94,7 @@ export class Follower {
    * the last ones before an isolate ends would need a call of their own. Call it again after a response has been counted.
    */
   updateSoon(scope: Scope, from: Coordinates | null, now: Millis = Date.now()): void {
-    this.#watchClock(now);
+    this.#watchClock();
     this.#pace.noteRequest(this.traffic, now);
     this.#plan(scope, from, MIN_FEED_INTERVAL_MS, now);
   }
@@ -112,7 +114,7 @@ export class Follower {
   /** Calls a region, unless the shared copy was sufficient. Plans again until it has called. */
   #runPlan(scope: Scope, from: Coordinates | null): void {
     const now = Date.now();
-    this.#watchClock(now);
+    this.#watchClock();
     if (now >= this.#pace.dueAt() && now >= this.#pausedUntil) this.#start(scope, from, now);
     else this.#plan(scope, from, 0, now);
   }
@@ -120,7 +122,7 @@ export class Follower {
   /** Calls a region now, unless the last calls were too recent, and returns the update. Regions near `from` come first. */
   keepFresh(scope: Scope, from: Coordinates | null, reason: Reason = "background"): Promise<void> | null {
     const now = Date.now();
-    this.#watchClock(now);
+    this.#watchClock();
     return now >= this.#pausedUntil && this.#pace.allowsEarlyCall(reason, now) ? this.#start(scope, from, now) : null;
   }
 
@@ -342,8 +344,8 @@ export class Follower {
     return regionsToCall(env, from).sort((a, b) => failedAt(a) - failedAt(b));
   }
 
-  #watchClock(now: Millis): void {
-    if (!this.#clock.hasSteppedBack(now)) return;
+  #watchClock(): void {
+    if (!this.#steps.hasSteppedBack(this.clock.now())) return;
     this.#pausedUntil = 0;
     this.#timer.clear();
     this.#pace = new Pace();

@@ -27,12 +27,13 @@ export interface SiteWorker {
 export function siteWorker(): SiteWorker {
   const follower = new Follower();
   let log: Log | undefined;
-  const scopeOf = (env: SiteEnv, ctx: Background): Scope => {
+  const begin = (env: SiteEnv, ctx: Background): Scope => {
+    follower.clock.beginRequest();
     log ??= consoleLog(logLevelOf(env.MPREG_LOG_LEVEL), { node_id: "site", region: "-", hub_tier: "site" });
     return { env, ctx, log };
   };
   const respond: SiteWorker["respond"] = async (visitorOf, env, ctx) => {
-    const scope = scopeOf(env, ctx);
+    const scope = begin(env, ctx);
     let id: string | undefined;
     try {
       const visitor = visitorOf();
@@ -60,7 +61,7 @@ export function siteWorker(): SiteWorker {
       return answer instanceof Page ? answer.toResponse() : answer;
     },
     async scheduled(_event, env, ctx) {
-      await follower.keepFresh(scopeOf(env, ctx), null);
+      await follower.keepFresh(begin(env, ctx), null);
     },
   };
 }

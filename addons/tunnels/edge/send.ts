@@ -52,7 +52,7 @@ export async function sendThroughTunnel(
   const { token } = key;
   const endpoint = tunnelIndex(address);
   const call = async (index: number, isProbe: boolean): Promise<Response | Fault> => {
-    if (!isProbe && fence?.isOpen === false) return "refused";
+    if (!isProbe && fence && !(await fence.mayLeave())) return "refused";
     const object = objectName(namespace, cluster_id, index);
     // The request's own headers may go to another cluster next, which must not get the key.
     const headers = isProbe ? new Headers() : new Headers(init.headers);

@@ -139,6 +139,18 @@ test("ACTIVE-2: questions of edges cause no message, and a hub without a quorum 
   expect(promote("b")).toMatchObject({ problem: { code: "no_quorum" } });
 });
 
+test("ACTIVE-12: a hub whose clock is behind the question deducts the difference, and never adds one", () => {
+  start(ALONE);
+  const endOf = (aheadMs: number): number | null => {
+    const { now } = world;
+    const [lease] = answerOf(hubs.ask(at, { kind: "active-leases", askedAt: now + aheadMs })).leases;
+    return lease?.valid_ms ? now + lease.valid_ms : null;
+  };
+  endOf(0);
+  const end = endOf(0) as number;
+  expect([endOf(1_000), endOf(60_000), endOf(-60_000)]).toEqual([end - 1_000, null, end]);
+});
+
 test("a region without a quorum lists the service as down, and says why, until it has one again", () => {
   start(THREE_REGIONS);
   const listed = (hub: string) => answerOf(hubs.ask(hub, { kind: "sites-list" })).services[0];

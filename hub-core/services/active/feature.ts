@@ -56,9 +56,9 @@ export const activeCluster: Feature<"active", "declarations"> = {
     "active-leases": {
       ...URGENT,
       access: "shared",
-      answer: (hub) => {
+      answer: (hub, { askedAt }) => {
         hub.active.leases.setClock(hub.clock);
-        return leasesOf(hub, hub.now);
+        return leasesOf(hub, hub.now, askedAt);
       },
     },
     "active-list": {

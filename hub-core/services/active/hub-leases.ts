@@ -81,8 +81,10 @@ export class HubLeases {
     });
   }
 
-  answer(now: Millis): Reply<Leases> {
-    const leases = Array.from(this.#services().values(), (name) => this.#remainderOf(name));
+  /** After a pause on Cloudflare, an overdue timer can hold the hub's clock at a time before the question was asked. */
+  answer(now: Millis, askedAt: Millis = this.#clock): Reply<Leases> {
+    const lagMs = Math.max(0, askedAt - this.#clock);
+    const leases = Array.from(this.#services().values(), (name) => this.#remainderOf(name, lagMs));
     if (leases.length === 0 || now < this.#confirmedUntil)
       return answered({ leases, renew_ms: renewMsFor(this.#shortestMs) });
     const detail = `This hub has no contact with a quorum of the group global, so it cannot know which clusters are active.`;
@@ -97,10 +99,12 @@ export class HubLeases {
     if (this.#confirmed) this.#holder.take(leases, this.#confirmed, this.#clock);
   }
 
-  #remainderOf({ namespace, service }: ServiceName): Lease {
+  #remainderOf({ namespace, service }: ServiceName, lagMs: DurationMs): Lease {
     const { epoch, change } = this.#store.of({ namespace, service }).decision;
     const held = this.#holder.of(namespace, service, this.#clock);
-    const lease = held?.valid_ms ? held : { namespace, service, cluster_id: null, epoch, valid_ms: 0 };
+    const valid_ms = Math.max(0, (held?.valid_ms ?? 0) - lagMs);
+    const lease =
+      held && valid_ms > 0 ? { ...held, valid_ms } : { namespace, service, cluster_id: null, epoch, valid_ms };
     // After a failed promotion, visitors would wait in vain. Without a change, the next renewal is on its way.
     const is_changing = change ? change.error === null : epoch > 0 && lease.valid_ms === 0;
     return { ...lease, is_changing, is_planned: change?.is_automatic === false };

@@ -9,7 +9,7 @@ export const MAX_LEASE_MS: DurationMs = 30_000;
 /** How often holders ask while a lease is about to end or has ended. */
 export const RETRY_MS: DurationMs = 100;
 /** Concurrent requests of a Worker can read slightly different times. */
-const JITTER_MS: DurationMs = 50;
+export const JITTER_MS: DurationMs = 50;
 
 export interface ServiceName {
   readonly namespace: string;

@@ -39,7 +39,11 @@ export type ActiveWrite = Promote | Report | Restore;
 
 export type ActiveRequest =
   | ActiveWrite
-  | { readonly kind: "active-leases" }
+  | {
+      readonly kind: "active-leases";
+      /** By the clock of the edge that hosts the hub. It can only shorten the leases. */
+      readonly askedAt?: Millis;
+    }
   | {
       readonly kind: "active-list";
       readonly namespace?: string | undefined;
@@ -60,8 +64,8 @@ type Parts = Pick<Host, "agreement" | "config" | "decisions"> & {
   readonly declarations: Declarations;
 };
 
-export function leasesOf({ active, agreement }: Parts, now: Millis): Reply<Leases> {
-  return active.store.isMember ? active.leases.answer(now) : agreement.elsewhere(GLOBAL_GROUP);
+export function leasesOf({ active, agreement }: Parts, now: Millis, askedAt?: Millis): Reply<Leases> {
+  return active.store.isMember ? active.leases.answer(now, askedAt) : agreement.elsewhere(GLOBAL_GROUP);
 }
 
 export function listActive(

@@ -11,6 +11,7 @@ import type { RouteQuery } from "../../../client/route.ts";
 import { steadyNow } from "../../../client/steady-clock.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import { REQUEST_ID_HEADER, requestIdOf } from "../../../lib/http/request-id.ts";
+import { IsolateClock } from "../../../lib/isolate-clock.ts";
 import { CONSTRAINT_HEADERS, readCall } from "../../../lib/proxy/constraints.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import type { ProxyLimits } from "../../../lib/proxy/failover.ts";
@@ -103,7 +104,7 @@ export class LocalProxy {
       keep: () => undefined,
     };
     const key = `${namespace}/${service}`;
-    const keeper = this.#keepers.get(key) ?? new LeaseKeeper(steadyNow);
+    const keeper = this.#keepers.get(key) ?? new LeaseKeeper(new IsolateClock(steadyNow));
     this.#keepers.set(key, keeper);
     return { keeper, source };
   }

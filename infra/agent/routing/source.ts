@@ -45,7 +45,7 @@ export class AgentSource implements VisitSource {
   }
 
   get stats(): ServiceStats {
-    return callerStats.of(this.trail.namespace, this.trail.service);
+    return callerStats.of(this.trail.namespace, this.trail.service, Date.now());
   }
 
   /** Throws `ProblemError` if there is no route. */

@@ -1,4 +1,4 @@
-/** Bugs that let two clusters of a `single_active` service get requests at the same time. */
+/** Bugs that let two clusters of a `single_active` service get requests at the same time, or end a lease needlessly. */
 import type { Mutant } from "./mutant.ts";
 
 const SMALL = ["--single-active", "--hubs", "4", "--regions", "3", "--clients", "0", "--state-writes", "1"];
@@ -54,6 +54,38 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
     replace: "if (now < 0) {",
     scenario: struck("none"),
     withinSeeds: 4,
+  },
+  {
+    name: "takes the clock of a request with an overdue timer for a step",
+    file: "lib/isolate-clock.ts",
+    find: "this.#latest = Math.max(this.#latest, this.#read());",
+    replace: "this.#latest = this.#read();",
+    scenario: struck("none"),
+    withinSeeds: 2,
+  },
+  {
+    name: "notices no step of the clock when a request begins",
+    file: "lib/isolate-clock.ts",
+    find: "this.#latest = this.#read();",
+    replace: "",
+    scenario: struck("none"),
+    withinSeeds: 6,
+  },
+  {
+    name: "notices no step of the clock while only a connection is open",
+    file: "lib/isolate-clock.ts",
+    find: "if (reading < previous) this.#latest = reading;",
+    replace: "",
+    scenario: struck("none"),
+    withinSeeds: 6,
+  },
+  {
+    name: "passes a lease on by a clock that a pause has left behind",
+    file: "hub-core/services/active/hub-leases.ts",
+    find: "Math.max(0, askedAt - this.#clock)",
+    replace: "0",
+    scenario: struck("freeze"),
+    withinSeeds: 6,
   },
   {
     name: "takes a failed promotion for a success",

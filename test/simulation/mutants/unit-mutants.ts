@@ -9,6 +9,7 @@ export interface UnitMutant extends Planted {
 
 const ROUTING = "hub-core/catalog/routing";
 const LATENCY = `${ROUTING}/latency-model.test.ts`;
+const PAUSES = "test/api/pauses.isolated.test.ts";
 const SHARES = "test/routing/shares.long.test.ts";
 
 export const UNIT_MUTANTS: readonly UnitMutant[] = [
@@ -67,5 +68,21 @@ export const UNIT_MUTANTS: readonly UnitMutant[] = [
     replace: "return Math.floor(now);",
     tests: "hub-core/catalog/registry/model/merge.test.ts",
     rule: "REG-15",
+  },
+  {
+    name: "sends after a pause, before the request's clock has caught up",
+    file: "lib/single-active/fence.ts",
+    find: "if (this.#deferred.length > 0 || this.#isOverdue) this.#deferred.push(act);",
+    replace: "if (this.#deferred.length > 0) this.#deferred.push(act);",
+    tests: PAUSES,
+    rule: "ACTIVE-12",
+  },
+  {
+    name: "gives a held lease to a request whose clock is behind",
+    file: "lib/single-active/lease-keeper.ts",
+    find: "return new LeaseKeeper(new IsolateClock()).wait(source);",
+    replace: ";",
+    tests: PAUSES,
+    rule: "ACTIVE-11",
   },
 ];

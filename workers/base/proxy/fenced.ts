@@ -41,23 +41,26 @@ function bridge(cluster: WebSocket, watch: Watch, fence: Fence, log: Log): WebSo
     let dropped = 0;
     from.binaryType = "arraybuffer";
     from.accept();
-    from.addEventListener("message", ({ data }) => {
+    const deliver = (data: string | ArrayBuffer): void => {
       // After a pause of the process, a message can come before the timer.
       const { isOpen } = fence;
       if (!isOpen) close(CLOSE.restart, REASON);
       if (!isOpen || to.readyState !== WebSocket.OPEN) {
-        dropped += typeof data === "string" ? data.length : (data as ArrayBuffer).byteLength;
-        // Only an exception makes the runtime stop reading, and end the connection.
-        if (dropped > MAX_UNREAD_BYTES) throw new Error("the peer keeps sending on a closed WebSocket");
+        dropped += typeof data === "string" ? data.length : data.byteLength;
         return;
       }
       if (to.bufferedAmount <= MAX_UNREAD_BYTES) return to.send(data);
       const reason = `the ${to === server ? "visitor" : "application"} has not read ${MAX_UNREAD_BYTES} bytes`;
       log("warn", "websocket_cut", { cluster_id: fence.cluster, reason });
       close(CLOSE.overloaded, reason);
+    };
+    from.addEventListener("message", ({ data }) => {
+      fence.whenCurrent(() => deliver(data));
+      // Only an exception makes the runtime stop reading, and end the connection.
+      if (dropped > MAX_UNREAD_BYTES) throw new Error("the peer keeps sending on a closed WebSocket");
     });
-    from.addEventListener("close", ({ code, reason }) => close(code, reason));
-    from.addEventListener("error", () => close(CLOSE.failed, "the connection broke"));
+    from.addEventListener("close", ({ code, reason }) => fence.whenCurrent(() => close(code, reason)));
+    from.addEventListener("error", () => fence.whenCurrent(() => close(CLOSE.failed, "the connection broke")));
   };
   pass(server, cluster);
   pass(cluster, server);

@@ -93,7 +93,7 @@ export class FetchTransport implements Transport<Response> {
     // The site Worker of a local planet rehearses Cloudflare.
     const getsStatuses = (clusters === null || this.#outgoing.direct) && !network && !isTunnel(address);
     if (payload.kind === "stream" && hasNext && getsStatuses) await this.#expectConnection(address, signal);
-    if (fence?.isOpen === false) throw new Unsent();
+    if (fence && !(await fence.mayLeave())) throw new Unsent();
     fence?.stamp(headers);
     const body =
       payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes : (payload.stream as ReadableStream);

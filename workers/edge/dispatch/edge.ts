@@ -86,6 +86,7 @@ function receive(edge: Edge, request: Request, env: Env, ctx: ExecutionContext, 
     const loading = loadParserFor(env);
     if (loading) return loading.then(() => receive(edge, request, env, ctx, bound), fail);
     scope = new HttpScope(env, isolateOf(env, edge.feature?.stateOf), ctx, caller, request);
+    scope.isolate.clock.beginRequest();
     if (bound) {
       const binding = readBinding(bound.props, scope.isolate.deployment.federation.settings.security);
       if (!binding.ok) return send(counted(binding.problem, incoming, scope));

@@ -42,6 +42,7 @@ class Bindings implements EdgeBindings {
   binding: EdgeBindings["binding"];
   decisionId: string | null = null;
   readonly deployment: EdgeBindings["deployment"];
+  readonly clock: EdgeBindings["clock"];
   readonly telemetry: EdgeBindings["telemetry"];
   readonly addressed: EdgeBindings["addressed"];
   readonly handover: EdgeBindings["handover"];
@@ -84,6 +85,7 @@ class Bindings implements EdgeBindings {
     this.addressed = addressed;
     this.handover = handover;
     this.deployment = isolate.deployment;
+    this.clock = isolate.clock;
     this.handovers = isolate.handovers;
     this.otherRegions = isolate.otherRegions;
     this.catalogFeeds = isolate.catalogFeeds;

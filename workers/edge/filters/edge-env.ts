@@ -3,6 +3,7 @@
 import type { Env } from "../../../durable-objects/deployment/index.ts";
 import type { ClusterId, DurationMs, HubId } from "../../../hub-core/base/types.ts";
 import type { CallerReport, RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
+import type { IsolateClock } from "../../../lib/isolate-clock.ts";
 import type { Awaitable } from "../../base/awaitable.ts";
 import type { PlaceFinder } from "../../base/position/index.ts";
 import type { ContextWith, HubAccess } from "../hub-client/index.ts";
@@ -57,6 +58,7 @@ export interface EdgeBindings extends RoutingAccess {
   readonly paths: EdgePaths;
   /** Lets work go on after the response. */
   readonly keep: (work: Promise<unknown>) => void;
+  readonly clock: IsolateClock;
   readonly findPlace: PlaceFinder;
   /** The binding through which the proxy reaches clusters. Null means the global `fetch`. */
   readonly clusters: Fetcher | null;

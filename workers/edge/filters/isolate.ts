@@ -4,6 +4,7 @@ import { type Deployment, type Env, readDeployment } from "../../../durable-obje
 import type { FederationHub } from "../../../hub-core/base/config/index.ts";
 import type { HubId } from "../../../hub-core/base/types.ts";
 import { peerKeysOf } from "../../../lib/env.ts";
+import { IsolateClock } from "../../../lib/isolate-clock.ts";
 import { findWorldPlace, type PlaceFinder, withFederation } from "../../base/position/index.ts";
 import { isolateMetrics } from "../../base/telemetry/index.ts";
 import { Arrivals, Calls, Handovers, HubLoad, OtherRegions, SocketPolls, widestFirst } from "../hub-client/index.ts";
@@ -19,6 +20,7 @@ import { type TokenKeys, tokenKeysOf } from "./auth/index.ts";
 
 export interface Isolate {
   readonly deployment: Deployment;
+  readonly clock: IsolateClock;
   /** The hubs that this edge hosts. */
   readonly here: readonly FederationHub[];
   readonly widest: readonly HubId[];
@@ -53,7 +55,8 @@ export function isolateOf(env: Env, stateOf: StateOf | undefined): Isolate {
   const here = federation.hubs.filter(({ id }) => hosted.includes(id));
   const peerKeys = peerKeysOf(env);
   const widest = widestFirst(here);
-  const newFeature = (): FeatureState | null => stateOf?.(env, deployment) ?? null;
+  const clock = new IsolateClock();
+  const newFeature = (): FeatureState | null => stateOf?.(env, deployment, clock) ?? null;
   const feature = newFeature();
   const full = widest.filter((id) => !deployment.lean.has(id));
   const isOnCloudflare = !env.CLUSTERS;
@@ -61,6 +64,7 @@ export function isolateOf(env: Env, stateOf: StateOf | undefined): Isolate {
   const sync = new HubSync({
     hubs: full,
     deployment,
+    clock,
     peerKeys,
     kv: env.EDGE_COPY,
     isOnCloudflare,
@@ -71,6 +75,7 @@ export function isolateOf(env: Env, stateOf: StateOf | undefined): Isolate {
   });
   const isolate: Isolate = {
     deployment,
+    clock,
     here,
     widest,
     findPlace: withFederation(federation, findWorldPlace),

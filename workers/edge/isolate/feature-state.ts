@@ -3,13 +3,14 @@ import type { Deployment, Env } from "../../../durable-objects/deployment/index.
 import type { Settings } from "../../../hub-core/base/config/index.ts";
 import type { ClusterId, DurationMs } from "../../../hub-core/base/types.ts";
 import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
+import type { IsolateClock } from "../../../lib/isolate-clock.ts";
 import type { Trail } from "../../../lib/proxy/trail.ts";
 import type { LeaseKeeper, LeaseSource, ValidLease } from "../../../lib/single-active/lease-keeper.ts";
 import type { HubExchange } from "../../../lib/visit/source.ts";
 import type { DeclaredService } from "../../../lib/visit/visit.ts";
 import type { HubClient, SyncPart } from "../replica/index.ts";
 
-export type StateOf = (env: Env, deployment: Deployment) => FeatureState;
+export type StateOf = (env: Env, deployment: Deployment, clock: IsolateClock) => FeatureState;
 
 export interface FeatureState extends SyncPart, HubExchange {
   /** Null until a sync has brought them. */

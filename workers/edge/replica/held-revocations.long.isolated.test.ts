@@ -50,6 +50,11 @@ class Isolate {
     return Promise.resolve(handle(new Request(`https://edge.example${path}`, { ...init, headers }), this.#env, ctx));
   }
 
+  /** What the edge does after it has answered a request that began earlier. */
+  endRequest(): void {
+    isolateOf(this.#env).sync.reportSoon({ hubs: {}, keep: () => undefined } as never);
+  }
+
   /** Advances the clock until the answer is there. */
   async send(name: string, path = ROUTE, init?: RequestInit): Promise<{ status: number; tookMs: number }> {
     const startedAt = Date.now();
@@ -254,6 +259,19 @@ test("ROUTE-82: a lease ends when the edge's clock steps back", async () => {
   await region.ask("hub-0", { kind: "health" });
   vi.setSystemTime(Date.now() - 60_000);
   expect((await edge.send("ada")).status).toBe(401);
+});
+
+test("ROUTE-82: a request whose clock a pause has left behind does not let a revoked token pass", async () => {
+  const { region, edge, revoke } = await scene();
+  const pausedAt = Date.now();
+  await revoke({ token_id: "a" });
+  region.network = (deliver) => sleep(200).then(deliver);
+  const waiting = edge.send("ada");
+  await vi.advanceTimersByTimeAsync(50);
+  const lagging = vi.spyOn(Date, "now").mockReturnValue(pausedAt);
+  edge.endRequest();
+  lagging.mockRestore();
+  expect((await waiting).status).toBe(401);
 });
 
 test("ROUTE-82: an answer from before a step of the clock does not keep newer lists out", () => {

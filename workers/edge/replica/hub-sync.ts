@@ -10,6 +10,7 @@ import { maxCatalogAgeMs } from "../../../hub-core/base/time/freshness.ts";
 import type { Coordinates, DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
 import type { Caller, ReplyTo } from "../../../hub-core/hub/index.ts";
+import type { IsolateClock } from "../../../lib/isolate-clock.ts";
 import { within } from "../../../lib/waits.ts";
 import { type Awaitable, andThen } from "../../base/awaitable.ts";
 import { MirrorConfirmation } from "./confirmation.ts";
@@ -38,6 +39,7 @@ const NO_CLUSTER: readonly ErrorCode[] = ["service_unknown", "no_eligible_cluste
 interface SyncOptions extends CopyOptions {
   /** The hubs of this region, the preferred one first. */
   readonly hubs: readonly HubId[];
+  readonly clock: IsolateClock;
   readonly metrics: Metrics;
   readonly feature: SyncPart | null;
   readonly newFeature: () => SyncPart | null;
@@ -92,6 +94,7 @@ export class HubSync {
     this.#sources = parts.sources;
     this.#contact = parts.contact;
     this.#syncer = new Syncer(parts, {
+      clock: options.clock,
       policy: () => this.#policy,
       onProgress: (hasEnded) => this.#lease.noteProgress(hasEnded),
     });

@@ -4,6 +4,7 @@ import { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
 import { type MirrorRequest, MirrorSource } from "../../../hub-core/catalog/mirror/index.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import { plainQuestion } from "../../../hub-core/catalog/routing/testing/question.ts";
+import { IsolateClock } from "../../../lib/isolate-clock.ts";
 import { anyone } from "../filters/auth/index.ts";
 import { EdgeRouter } from "../isolate/edge-router.ts";
 import { CatalogFeed } from "../isolate/watch/feed.ts";
@@ -33,7 +34,8 @@ beforeEach(async () => {
   const settings = { gossip: { intervalMs: 1_000 }, limits: { maxGraphCacheSize: 100 }, proxy: {} };
   const federation = { name: "test", settings, hubs: [] };
   const deployment = { federation, region: { coordinates: at }, hosted: ["hub"], regionUrls: new Map() };
-  sync = new HubSync({ hubs: ["hub"], deployment, peerKeys: [], metrics: new Metrics(), feature: null } as never);
+  const [clock, metrics] = [new IsolateClock(), new Metrics()];
+  sync = new HubSync({ hubs: ["hub"], deployment, clock, peerKeys: [], metrics, feature: null } as never);
   expect([(await decide("s0"))?.doubt, held()]).toEqual(["none", 10]);
 });
 afterEach(() => void vi.useRealTimers());

@@ -1,6 +1,7 @@
 /** Runs an isolate's syncs one at a time, and keeps the slot that the hub has assigned. A policy decides when they start. */
 import { MIN_SYNC_INTERVAL_MS } from "../../../hub-core/base/time/edge-pace.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import type { IsolateClock } from "../../../lib/isolate-clock.ts";
 import { sleep, within } from "../../../lib/waits.ts";
 import type { EdgeCopies } from "./edge-copies.ts";
 import type { HubContact } from "./hub-contact.ts";
@@ -32,6 +33,7 @@ export interface SyncerParts {
 }
 
 interface Owner {
+  readonly clock: IsolateClock;
   /** This is a function because the policy needs the syncer, and so is created after it. */
   policy(): SyncerHooks;
   /** Runs after each answer, and when nothing more can be expected of a sync. */
@@ -91,7 +93,7 @@ export class Syncer {
 
   /** Workers have no monotonic clock. After a step back, all deadlines would be too far away, so they end at once. */
   now(): Millis {
-    const now = Date.now();
+    const now = this.#owner.clock.now();
     if (now >= this.#startedAt - CLOCK_STEP_MS) return now;
     this.#startedAt = -Infinity;
     this.#slotAt = -Infinity;
@@ -121,6 +123,8 @@ export class Syncer {
   /** Starts a sync, which supersedes the running one. It calls no hub if `takeCopy` returns true. */
   start(client: HubClient, now: Millis, takeCopy: (() => Promise<boolean>) | null = null): void {
     this.#startedAt = now;
+    // The clock must not be behind this start, or `now` would see a step.
+    this.#owner.clock.now();
     const update = async (): Promise<void> => {
       if (!takeCopy || !(await takeCopy())) await this.#call(client, now);
     };

@@ -63,7 +63,8 @@ export class EdgeLeases implements ServiceLeases {
   async #askAt(members: readonly HubId[], turn: number): Promise<Leases> {
     const hub = members[turn % members.length];
     if (hub === undefined) throw new Error("this edge hosts no member of the group global");
-    const { reply } = await this.#client.hubs.askAt(hub, { kind: "active-leases" }, LEASE_CALL_MS);
+    const request = { kind: "active-leases", askedAt: this.keeper.clock.now() } as const;
+    const { reply } = await this.#client.hubs.askAt(hub, request, LEASE_CALL_MS);
     if (!reply.ok) throw new Error(reply.problem.detail);
     return reply.value;
   }

@@ -10,6 +10,7 @@ import {
 import { countryOf } from "../../../hub-core/services/traffic/figures.ts";
 import { ejectionsIn, type Findings } from "../../../hub-core/services/traffic/samples.ts";
 import { peerKeysOf } from "../../../lib/env.ts";
+import type { IsolateClock } from "../../../lib/isolate-clock.ts";
 import { LeaseKeeper } from "../../../lib/single-active/lease-keeper.ts";
 import type { FeatureState, Proxied } from "../isolate/feature-state.ts";
 import type { HubClient, SyncFields } from "../replica/index.ts";
@@ -26,8 +27,8 @@ export class ServiceState implements FeatureState {
   readonly #edge: LeasingEdge;
   readonly #fromSites = new TrafficInbox();
 
-  constructor(env: Env, deployment: Deployment) {
-    this.#edge = { deployment, peerKeys: peerKeysOf(env), leases: new LeaseKeeper() };
+  constructor(env: Env, deployment: Deployment, clock: IsolateClock) {
+    this.#edge = { deployment, peerKeys: peerKeysOf(env), leases: new LeaseKeeper(clock) };
   }
 
   get hasMore(): boolean {

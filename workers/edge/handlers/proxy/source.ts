@@ -68,7 +68,7 @@ export class EdgeSource implements VisitSource {
   }
 
   get stats(): ServiceStats {
-    return this.#allStats.of(this.trail.namespace, this.trail.service);
+    return this.#allStats.of(this.trail.namespace, this.trail.service, this.#c.env.clock.now());
   }
 
   get destinations(): Destinations | undefined {
