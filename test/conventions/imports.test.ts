@@ -108,6 +108,8 @@ const OPEN_TO_INFRA = [
   "hub-core/hub/left-behind.ts",
 ];
 
+const MODEL = /^test\/(?:copies|histories)\/(?:history|model|check)\.ts$/;
+
 const IMPURE = [
   /\bDate\.now\b|\bnew Date\b(?!\(\s*[^\s)])|(?<!new )\bDate\(|\bperformance\.\w|\bTemporal\.Now\b/g,
   /\bMath\.random\b|\bcrypto\.\w/g,
@@ -334,6 +336,17 @@ const RULES: readonly Rule[] = [
       "console.log(state)",
       "process.env.SEED",
     ].map((text) => ["hub-core/hub/a.ts", text]),
+  },
+  {
+    title: "the models that judge histories import nothing but each other",
+    folders: ["test/copies", "test/histories"],
+    offences: ({ path, imports, packages }) =>
+      MODEL.test(path) ? [...imports.filter((target) => !MODEL.test(target)), ...packages] : [],
+    samples: [
+      ["test/copies/model.ts", 'import type { A } from "../../hub-core/base/types.ts";'],
+      ["test/histories/check.ts", 'import { a } from "./workload.ts";'],
+      ["test/copies/history.ts", 'import { a } from "mpreg/client";'],
+    ],
   },
 ];
 

@@ -9,6 +9,12 @@ import { HubObject } from "./worker-code.ts";
 
 type Hub = InstanceType<typeof HubObject>;
 
+/** An object's storage at one instant. */
+export interface HubDisk {
+  readonly database: Uint8Array;
+  readonly alarmAt: Millis | null;
+}
+
 /** The platform also bills the rows of indexes, which SQLite does not count. This is an upper bound for a busy table. */
 const ROWS_PER_CHANGE = 2;
 
@@ -23,10 +29,20 @@ export class HubHost implements Owner {
   #holds = 0;
   #heldSince: Millis = 0;
   #alarmAt: Millis | null = null;
+  #isOver = false;
+  /** Ends this instance, and returns the next one. Without a disk, that is empty. */
+  readonly restart: (disk?: HubDisk) => HubHost;
 
   constructor(id: object, place: Coordinates, env: Env, scheduler: Scheduler) {
     this.place = place;
     this.#scheduler = scheduler;
+    this.restart = (disk) => {
+      this.#isOver = true;
+      const next = new HubHost(id, place, env, scheduler);
+      if (disk) next.#database.deserialize(disk.database);
+      if (disk?.alarmAt) next.#setAlarm(disk.alarmAt);
+      return next;
+    };
     this.#start = async () => {
       let started: Promise<unknown> | undefined;
       const ctx = {
@@ -48,6 +64,14 @@ export class HubHost implements Owner {
   get storedBytes(): number {
     const query = "SELECT page_count * page_size AS bytes FROM pragma_page_count, pragma_page_size";
     return Number(this.#database.prepare(query).get()?.bytes);
+  }
+
+  get disk(): HubDisk {
+    return { database: this.#database.serialize(), alarmAt: this.#alarmAt };
+  }
+
+  isOver(): boolean {
+    return this.#isOver;
   }
 
   async invoke(method: string, input: readonly unknown[]): Promise<unknown> {
@@ -106,7 +130,8 @@ export class HubHost implements Owner {
       if (this.#alarmAt !== at) return;
       this.#alarmAt = null;
       this.#work.alarmsRung += 1;
-      (await this.#hub)?.alarm();
+      this.#hub ??= this.#start();
+      (await this.#hub).alarm();
     });
   }
 

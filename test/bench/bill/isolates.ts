@@ -54,10 +54,11 @@ export class Isolates {
   /** After the response, timers and calls go on only while a promise of `waitUntil` is open. */
   invoke(script: Script, request: Request, place: Coordinates, props?: unknown): Promise<Response> {
     const scheduler = this.#scheduler;
-    // A call through a binding stays on the caller's machine.
     const subject = `${place.latitude} ${place.longitude} ${script.name}`;
     const { count, draw = Math.random } = this.#rules;
-    const machine = (props ? scheduler.owner.machine : undefined) ?? Math.floor(draw(subject) * count);
+    // A call through a binding stays on the caller's machine, and a visitor may name one.
+    const stays = props || !scheduler.owner.script;
+    const machine = (stays ? scheduler.owner.machine : undefined) ?? Math.floor(draw(subject) * count);
     const isolate = this.#isolateAt(`${subject} ${machine}`);
     let answeredAt = Infinity;
     let kept = 0;

@@ -13,10 +13,10 @@ import { OVERRIDES, type Overrides } from "../../../lib/proxy/overrides.ts";
 import { relayHostOf } from "../../../lib/proxy/relays.ts";
 import type { SiteEnv } from "../../../workers/site/env.ts";
 import { cableRoundTripMs } from "./cables.ts";
-import { HubHost } from "./hub-host.ts";
+import { type HubDisk, HubHost } from "./hub-host.ts";
 import { type IsolateRules, Isolates, type Script } from "./isolates.ts";
 import type { Owner, Scheduler } from "./scheduler.ts";
-import { cacheStorage, kvNamespace } from "./stores.ts";
+import { type CacheEntries, cacheStorage, type KvValues, kvNamespace } from "./stores.ts";
 import { Api, regionWorker, relayCheck, siteWorker } from "./worker-code.ts";
 
 export interface DataCentre extends Coordinates {
@@ -46,6 +46,13 @@ interface RegionScript extends Script {
   readonly place: Coordinates;
 }
 
+/** Each method is called as the code that causes the event. */
+export interface PlatformObserver {
+  hubCalled(): void;
+  kvWritten(): void;
+  scheduled(region: string, run: Promise<unknown>): void;
+}
+
 /** A region's environment in the wrangler file. */
 interface Environment {
   readonly name: string;
@@ -57,7 +64,7 @@ interface Environment {
 export const USER_KEY = "the key that signs the tokens of this benchmark";
 /** Cloudflare answers 522 after this time, if a server drops all packets. */
 export const SILENCE_MS: DurationMs = 19_000;
-const PEER_KEY = "the key by which the hubs of this benchmark know each other";
+export const PEER_KEY = "the key by which the hubs of this benchmark know each other";
 const CRON_EVERY_MS: DurationMs = 300_000;
 const ARRIVED_HEADER = "x-arrived-at";
 const HUB_METHODS = ["ask", "askAll", "gather", "introduce", "check", "fetch"];
@@ -70,6 +77,13 @@ export class Platform {
   readonly isolates: Isolates;
   /** All calls to hubs so far, including those between hubs. */
   hubCalls = 0;
+  /** The contents of each KV namespace. */
+  readonly stored: KvValues[] = [];
+  /** The contents of all data centres' caches. */
+  readonly cached: CacheEntries = new Map();
+  observer: PlatformObserver | undefined;
+  /** The isolate of each region's scheduled runs. */
+  readonly #cronIsolates = new Map<string, { readonly owner: Owner; readonly env: Env }>();
   readonly #relays = new Map<string, SiteEnv>();
   readonly #scheduler: Scheduler;
   readonly #deployable: Deployable;
@@ -93,7 +107,7 @@ export class Platform {
     const followed = JSON.stringify(regions.map(({ id, url, coordinates }) => ({ id, url, coordinates })));
     this.#siteEnv = { MPREG_PEER_KEY: PEER_KEY, MPREG_SITE_REGIONS: followed, SITE_COPY: this.#kv() };
     Object.assign(globalThis, {
-      caches: cacheStorage(scheduler, hasCache),
+      caches: cacheStorage(scheduler, this.cached, hasCache),
       fetch: fetchWith((request) => this.#fetch(request)),
       connectSocket: (address: string | SocketAddress) => this.#connect(address),
     });
@@ -131,6 +145,20 @@ export class Platform {
       this.#counts.boundCalls += 1;
       return this.isolates.invoke(script, await withLength(request), this.#scheduler.owner.place, props);
     });
+  }
+
+  /** By the ids of the hubs. */
+  get disks(): Map<string, HubDisk> {
+    return new Map(Array.from(this.#hubs, ([id, hub]) => [id, hub.disk]));
+  }
+
+  /** Restarts all hubs from earlier disks, or else empty. Their open calls get no answer. */
+  restartHubs(disks?: ReadonlyMap<string, HubDisk>): void {
+    for (const [id, hub] of this.#hubs) this.#hubs.set(id, hub.restart(disks?.get(id)));
+  }
+
+  replaceCronIsolates(): void {
+    this.#cronIsolates.clear();
   }
 
   /** Returns the usage since the last call, extended to a month. */
@@ -191,23 +219,32 @@ export class Platform {
     for (const hub of this.#deployable.federation.hubs)
       if (hub.region === vars.MPREG_REGION)
         this.#hubs.set(hub.id, new HubHost(idFromName(hub.id), place, env, scheduler));
-    const owner: Owner = { place, state: [] };
-    const cronEnv = { ...env };
+    const { owner: outside } = scheduler;
     const cron = (): void => {
+      const isolate = this.#cronIsolates.get(name) ?? { owner: { place, state: [] }, env: { ...env } };
+      this.#cronIsolates.set(name, isolate);
       this.#counts.requests += 1;
       this.isolates.startsMs += measured.cpuMsPerNewEdge;
-      scheduler.after(CRON_EVERY_MS, owner, cron);
-      void Reflect.apply(regionWorker.scheduled, regionWorker, [{}, cronEnv, { waitUntil: () => undefined }]);
+      scheduler.after(CRON_EVERY_MS, outside, cron);
+      scheduler.after(0, isolate.owner, () => {
+        const run = Reflect.apply(regionWorker.scheduled, regionWorker, [
+          {},
+          isolate.env,
+          { waitUntil: () => undefined },
+        ]);
+        this.observer?.scheduled(vars.MPREG_REGION, Promise.resolve(run));
+      });
     };
-    scheduler.after(0, owner, cron);
+    scheduler.after(0, outside, cron);
   }
 
   #stub(id: { name: string }): object {
-    const hub = this.#hubs.get(id.name) as HubHost;
     const call =
       (method: string) =>
       (...input: unknown[]) => {
+        const hub = this.#hubs.get(id.name) as HubHost;
         this.hubCalls += 1;
+        this.observer?.hubCalled();
         const outage = this.outages.get(hub.place);
         if (outage === "hang") return lostCall();
         if (outage === "fail")
@@ -285,7 +322,12 @@ export class Platform {
   }
 
   #kv(): KVNamespace {
-    return kvNamespace(this.#scheduler, (meter) => (this.#counts[meter] += 1));
+    const values: KvValues = new Map();
+    this.stored.push(values);
+    return kvNamespace(this.#scheduler, values, (meter) => {
+      this.#counts[meter] += 1;
+      if (meter === "kvWrites") this.observer?.kvWritten();
+    });
   }
 
   #wayTo(target: Pick<Server, "place" | "detourMs">): DurationMs {

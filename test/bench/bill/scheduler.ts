@@ -52,6 +52,8 @@ const CIPHERS = ["importKey", "sign", "verify", "digest", "encrypt", "decrypt"] 
 
 export class Scheduler {
   now: Millis = Date.UTC(2027, 0, 1);
+  /** How far the clock of a data centre is ahead. Timers keep their length. */
+  readonly clockErrors = new Map<Coordinates, DurationMs>();
   /** A request can continue in the event of another one, if both wait for one promise. */
   readonly #owners = new AsyncLocalStorage<Owner>();
   /** The waits that have led to the running event. */
@@ -64,7 +66,7 @@ export class Scheduler {
   readonly #ciphers = new Set<Promise<unknown>>();
 
   constructor() {
-    const now = (): Millis => this.now;
+    const now = (): Millis => this.now + (this.clockErrors.get(this.owner.place) ?? 0);
     const VirtualDate = new Proxy(Date, {
       construct: (Real, given) => new Real(...((given.length > 0 ? given : [now()]) as [Millis])),
     });
@@ -165,6 +167,7 @@ export class Scheduler {
   restart(random: Random): void {
     this.now = performance.timeOrigin;
     this.#waits = [];
+    this.clockErrors.clear();
     this.clear();
     Math.random = () => (random.uint32() + 0.5) / 2 ** 32;
     Object.assign(crypto, {

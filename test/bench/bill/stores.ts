@@ -10,8 +10,17 @@ const KV_WRITE_EVERY_MS: DurationMs = 1_000;
 
 type ValueType = "text" | "json" | "arrayBuffer";
 
-export function kvNamespace(scheduler: Scheduler, count: (meter: "kvReads" | "kvWrites") => void): KVNamespace {
-  const values = new Map<string, { bytes: ArrayBuffer; at: Millis }>();
+export type KvValues = Map<string, { readonly bytes: ArrayBuffer; readonly at: Millis }>;
+export type CacheEntries = Map<
+  string,
+  { readonly bytes: ArrayBuffer; readonly headers: Headers; readonly until: Millis }
+>;
+
+export function kvNamespace(
+  scheduler: Scheduler,
+  values: KvValues,
+  count: (meter: "kvReads" | "kvWrites") => void,
+): KVNamespace {
   const cached = new Map<string, { bytes: ArrayBuffer | undefined; at: Millis }>();
   const get = async (key: string, options: ValueType | { type?: ValueType; cacheTtl?: number } = {}) => {
     const { type = "text", cacheTtl = KV_CACHE_SECONDS } = typeof options === "string" ? { type: options } : options;
@@ -37,20 +46,19 @@ export function kvNamespace(scheduler: Scheduler, count: (meter: "kvReads" | "kv
 }
 
 /** Without `keeps`, every call succeeds and nothing is stored. */
-export function cacheStorage(scheduler: Scheduler, keeps: boolean): object {
-  const entries = new Map<string, { body: ArrayBuffer; headers: Headers; until: Millis }>();
+export function cacheStorage(scheduler: Scheduler, entries: CacheEntries, keeps: boolean): object {
   const named = (name: string): object => {
     const at = <T>(request: string | URL | Request, work: (key: string) => T): Promise<T> =>
       nearby(scheduler, CACHE_MS, `${name} ${request instanceof Request ? request.url : request}`, work);
     return {
       async match(request: string | Request) {
         const entry = await at(request, (key) => entries.get(key));
-        return entry && scheduler.now < entry.until ? new Response(entry.body, { headers: entry.headers }) : undefined;
+        return entry && scheduler.now < entry.until ? new Response(entry.bytes, { headers: entry.headers }) : undefined;
       },
       async put(request: string | Request, response: Response) {
         const { headers } = response;
         const seconds = Number(/max-age=(\d+)/.exec(headers.get("cache-control") ?? "")?.[1] ?? 0);
-        const entry = { body: await response.arrayBuffer(), headers, until: scheduler.now + seconds * 1_000 };
+        const entry = { bytes: await response.arrayBuffer(), headers, until: scheduler.now + seconds * 1_000 };
         await at(request, (key) => keeps && entries.set(key, entry));
       },
       delete: (request: string | Request) => at(request, (key) => entries.delete(key)),

@@ -1,0 +1,131 @@
+/** The promises about copies. Most have the form "the answer was the hubs' value at this time or later". */
+import {
+  type Change,
+  type History,
+  type HubFault,
+  type Item,
+  isSameItem,
+  type Reading,
+  type Value,
+} from "./history.ts";
+
+const MINUTE_MS = 60_000;
+/** GUARANTEES.md: edges accept the older state of hubs after five minutes. */
+const REWIND_MS = 5 * MINUTE_MS;
+/** LIMITS.md: for 12 s after a failed sync, no request waits. A sync that hangs is given up after 10 s. */
+const AFTER_OUTAGE_MS = 22_000;
+/** A data centre keeps what it has read from KV for a minute. */
+const KV_MS = MINUTE_MS;
+/** REQUESTS.md: a site's copy in KV can be five minutes old. */
+const SITE_COPY_MS = 5 * MINUTE_MS;
+/** An item is in use once visitors have read it in so many minutes in a row. */
+const MINUTES_OF_USE = 3;
+
+export interface Version {
+  readonly value: Value;
+  readonly from: number;
+  /** The last time at which a hub may have had it. */
+  readonly until: number;
+  readonly endedBy: Change | undefined;
+}
+
+/** Returns the values of an item in their order. It is absent before its first change. */
+export function versionsOf({ changes }: History, item: Item): Version[] {
+  const own = changes.filter((change) => isSameItem(change, item));
+  return [{ value: null, start: -Infinity }, ...own].map(({ value, start }, at) => ({
+    value,
+    from: start,
+    until: Math.min(...own.slice(at).map(({ reached }) => reached)),
+    endedBy: own[at],
+  }));
+}
+
+/** The time from which edges must follow the hubs again. */
+export function recoveredAt({ greatestAgeMs }: History, { kind, settled }: HubFault, item: Pick<Item, "kind">): number {
+  const catalogMs = greatestAgeMs[item.kind === "site" ? "site" : "route"];
+  if (kind === "rewind") return settled + REWIND_MS;
+  return settled + (kind === "all hubs out" ? Math.max(catalogMs, AFTER_OUTAGE_MS) : catalogMs);
+}
+
+/** Returns the faults that may affect a reading. */
+export function faultsDuring(history: History, reading: Pick<Reading, "kind" | "start" | "end">): HubFault[] {
+  const { start, end } = reading;
+  return history.faults.filter((fault) => fault.start <= end && start < recoveredAt(history, fault, reading));
+}
+
+/** Returns the time that the answer of every isolate must have reached, or -Infinity if hubs promise none. */
+export function dueWhileHubsAnswer(history: History, reading: Reading): number {
+  const ageMs = history.greatestAgeMs[reading.kind];
+  const bounds = faultsDuring(history, reading).map((fault) => {
+    // A hub that returns, or is cut off, answers with what it had before.
+    if (fault.kind === "region out") return reading.end < fault.end ? Infinity : fault.start - ageMs;
+    return fault.kind === "region cut off" ? fault.start - ageMs : -Infinity;
+  });
+  const due = Math.min(reading.start - ageMs, ...bounds);
+  return due === -Infinity ? due : Math.max(due, deployedAt(history, reading.start));
+}
+
+/** Returns the first instant of the federation that runs at a time. */
+export function deployedAt({ faults }: History, at: number): number {
+  return (faults.findLast(({ kind, start }) => kind === "redeployment" && start <= at)?.start ?? -Infinity) + 1;
+}
+
+/**
+ * Returns the earlier periods at which the data centre's clock showed nearly the same time as now. Workers have no
+ * monotonic clock, so a copy from such a period cannot be told from a recent one (GUARANTEES.md, Revoked tokens).
+ */
+export function periodsThatLookRecent(history: History, reading: Reading): { from: number; until: number }[] {
+  const steps = history.clockSteps.filter(
+    ({ dataCentre, at }) => dataCentre === reading.dataCentre && at <= reading.end,
+  );
+  const presentErrorMs = steps.at(-1)?.errorMs ?? 0;
+  return steps.flatMap(({ at: endedAt }, index) => {
+    const { at: beganAt = -Infinity, errorMs = 0 } = steps[index - 1] ?? {};
+    const shiftMs = presentErrorMs - errorMs;
+    const from = Math.max(beganAt, reading.start + shiftMs - history.greatestAgeMs[reading.kind]);
+    const until = Math.min(endedAt, reading.end + shiftMs);
+    return from <= until ? [{ from, until }] : [];
+  });
+}
+
+/** Returns the outage of all hubs that lasts for the whole reading. */
+export function outageDuring({ faults }: History, reading: Reading): HubFault | undefined {
+  return faults.find(({ kind, start, end }) => kind === "all hubs out" && start <= reading.start && reading.end < end);
+}
+
+/** Returns the time that the answer of a new isolate must have reached while no hub answers. */
+export function dueFromStoredCopy(history: History, reading: Reading, outage: HubFault): number {
+  if (reading.kind === "site") {
+    const due = outage.start - KV_MS - SITE_COPY_MS - history.greatestAgeMs.site;
+    return wasInUse(history, reading, outage) ? due : -Infinity;
+  }
+  const lostAt = kvLostAt(history, reading);
+  const run = history.runs.findLast(({ region, start, end }) => {
+    if (region !== reading.region || start <= lostAt || end + KV_MS > reading.start) return false;
+    // The run makes a call of its own, so only a rewind can delay it once the hubs have settled.
+    return faultsDuring(history, { kind: "route", start, end }).every(
+      (fault) =>
+        (fault.kind === "region out" && end < fault.end) || (fault.kind !== "rewind" && fault.settled <= start),
+    );
+  });
+  return run?.start ?? -Infinity;
+}
+
+/** Whether visitors of the same script got the existing item for some minutes before an outage, without any fault. */
+export function wasInUse(history: History, reading: Reading, outage: HubFault): boolean {
+  const minutes = reading.kind === "site" ? 1 + SITE_COPY_MS / MINUTE_MS : MINUTES_OF_USE;
+  const start = outage.start - KV_MS - minutes * MINUTE_MS;
+  const isCalm = faultsDuring(history, { kind: reading.kind, start, end: outage.start - 1 }).length === 0;
+  const exists = versionsOf(history, reading).every(({ value, from, until }) => {
+    return value !== null || until < start || from > reading.end;
+  });
+  if (!isCalm || !exists || kvLostAt(history, reading) >= start) return false;
+  const used = history.readings
+    .filter((other) => isSameItem(other, reading) && other.region === reading.region && other.value)
+    .map((other) => Math.floor((other.start - start) / MINUTE_MS));
+  return Array.from({ length: minutes }).every((_, minute) => used.includes(minute));
+}
+
+function kvLostAt({ rollbacks }: History, { end }: Reading): number {
+  return rollbacks.findLast(({ at, affectsKv }) => affectsKv && at <= end)?.at ?? -Infinity;
+}
