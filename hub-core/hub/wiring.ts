@@ -78,7 +78,7 @@ export function openEventual(hub: Hub): EventualState {
   });
 }
 
-export function openRegistry(hub: Hub, { options, records, random }: Setup): Registry {
+export function openRegistry(hub: Hub, { options, records, random, instance }: Setup): Registry {
   const { config, identity } = hub;
   const { stored } = options;
   return new Registry({
@@ -91,6 +91,7 @@ export function openRegistry(hub: Hub, { options, records, random }: Setup): Reg
     replica: identity.replica,
     self: hub.self,
     incarnation: identity.incarnation,
+    instance,
     seqCeiling: identity.seqCeiling,
     firstStartedAt: identity.firstStartedAt,
     storedRecords: new Map(stored.records),

@@ -60,12 +60,8 @@ test("a site follows a lower version that keep-log has published again", async (
 test("SITE-32: neither an older Worker nor a region that lags opens the site", async () => {
   const world = worldWith({ ...SITE, pass: "secret" }, APEX);
   const { rules } = world.region;
-  expect(
-    isBehind(
-      rules.map((each) => ({ ...each, stamp: 1 })),
-      rules.map((each) => ({ ...each, stamp: 2 })),
-    ),
-  ).toBe(true);
+  const withStamp = (stamp: number) => ({ rules: rules.map((each) => ({ ...each, stamp })) }) as never;
+  expect(isBehind(withStamp(1), withStamp(2))).toBe(true);
   world.region.rules = withoutOwnAnswers(rules);
   expect(await world.read("/", { cookie: "mpreg-pass=secret" })).toContain("Back soon");
   expect(world.region.rules[0]?.sites).toHaveLength(1);

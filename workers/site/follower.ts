@@ -230,7 +230,7 @@ export class Follower {
     }
     if (this.#pace.isShared || endsOutage) await this.#share(snapshot, scope, now);
     const replace = (stored: Snapshot | null): Snapshot | null =>
-      stored && isBehind(snapshot.rules, stored.rules) ? null : toStoredSlice(snapshot);
+      stored && isBehind(snapshot, stored) ? null : toStoredSlice(snapshot);
     await logged(this.#stored.keep({ essence: () => catalog.essence(), replace }, storeOf(env), now), scope);
   }
 
@@ -330,7 +330,7 @@ export class Follower {
 
   /** Throws if the snapshot is malformed or behind, and then keeps the catalog. */
   #take(snapshot: Snapshot, env: SiteEnv): SiteCatalog {
-    if (this.#catalog && isBehind(snapshot.rules, this.#catalog.snapshot.rules))
+    if (this.#catalog && isBehind(snapshot, this.#catalog.snapshot))
       throw new Error("the region has older rules than this Worker");
     this.#catalog = new SiteCatalog(snapshot, env, this.#catalog);
     this.#maxAgeMs = maxCatalogAgeMs(timingOf(snapshot, env).freshnessMs);

@@ -1,8 +1,10 @@
 /** Everything that a site Worker has received, in a form that needs no earlier update. */
+import { maxCatalogAgeMs } from "../../hub-core/base/time/freshness.ts";
 import type { Millis } from "../../hub-core/base/types.ts";
 import { completeSlice, keepLastResorts } from "../../hub-core/catalog/mirror/index.ts";
 import type { FeedAnswer, SiteRules } from "../../hub-core/services/store/feed.ts";
 import { siteFreshnessMs } from "../../hub-core/services/traffic/feed-pace.ts";
+import { isOfOtherLog, LAG_MS, outlasts } from "../base/following/order.ts";
 import type { Timing } from "../base/following/pace.ts";
 import type { SiteEnv } from "./env.ts";
 
@@ -27,11 +29,14 @@ export function completed(answer: FeedAnswer, held: Snapshot | null): Snapshot {
 }
 
 /**
- * Whether `rules` lack a change that `held` have. All changes are in one log, so rules with anything newer are not behind.
- * That includes a new cookie key, which means that the federation was set up again and counts versions from the start.
+ * Whether the rules lack a change that those of `held` have. All changes are in one log, so rules with anything newer are
+ * not behind. That includes a new cookie key, which means that the federation was set up again. Neither are the rules of
+ * hubs that were restored, or that were set up again without any (ROUTE-99).
  */
-export function isBehind(rules: readonly SiteRules[], held: readonly SiteRules[]): boolean {
-  return rules !== held && hasNewer(held, rules) && !hasNewer(rules, held);
+export function isBehind({ rules, progress, asked_at: askedAt = 0 }: Snapshot, held: Snapshot): boolean {
+  if (rules === held.rules || !hasNewer(held.rules, rules) || hasNewer(rules, held.rules)) return false;
+  const lagMs = isOfOtherLog(progress, held.progress) ? maxCatalogAgeMs(0) : LAG_MS;
+  return !progress || !outlasts({ askedAt, progress }, { askedAt: held.asked_at ?? 0, progress: held.progress }, lagMs);
 }
 
 function hasNewer(rules: readonly SiteRules[], than: readonly SiteRules[]): boolean {

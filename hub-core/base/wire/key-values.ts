@@ -24,6 +24,9 @@ export type SecretKeys = ReadonlyMap<
   { readonly key: string; readonly value: string; readonly version: number }
 >;
 
+/** The nearest other keys in the order of listings. Null if there is none on that side. */
+export type Neighbours = readonly [before: string | null, after: string | null];
+
 /** A deterministic key-value store, so that all replicas agree. All times are timestamps of log entries. */
 export interface KeyValues {
   /**
@@ -50,6 +53,8 @@ export interface KeyValues {
   read(reader: Reader, resizedTo?: number | null): () => void;
   /** Returns the same map until one of its keys changes. */
   secrets(): SecretKeys;
+  /** The names may be those of secrets. */
+  neighbours(key: string): Neighbours;
 
   // ── Answers, with the field names of docs/reference/API.md ───────────────────────────────────────────────────────────────────
 

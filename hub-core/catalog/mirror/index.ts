@@ -3,11 +3,13 @@
 export { binaryOf } from "../../base/wire/bytes.ts";
 export { Follower } from "./follower.ts";
 export { HeldClusters } from "./held-clusters.ts";
+export { inherit } from "./inherit.ts";
 export { decodeItems, encodeItems, type Item } from "./items.ts";
 export { Majority } from "./minority.ts";
-export { inherit, Mirror } from "./mirror.ts";
+export { Mirror } from "./mirror.ts";
 export {
   type Delta,
+  MAX_LEAD,
   type MirrorAnswer,
   type MirrorPosition,
   type MirrorRequest,
@@ -27,4 +29,4 @@ export {
   keepLastResorts,
   type SliceUpdate,
 } from "./slice-updates.ts";
-export { fromStoredSlice, type Supplement, toStoredMirror, toStoredSlice } from "./stored-form.ts";
+export { fromStoredSlice, type Supplement, toStoredMirror, toStoredSlice, toUnitedMirror } from "./stored-form.ts";

@@ -39,6 +39,11 @@ interface PartialRequest {
   readonly standing: MirrorPosition | null;
   /** The services that this mirror lacks. */
   readonly added: readonly string[];
+  /**
+   * A number for each service. With it, a snapshot leaves out the services that do not fit. The lowest rank gets room
+   * first, and within a rank the smallest service. Hubs of 0.5.0 ignore it.
+   */
+  readonly ranks?: readonly number[];
 }
 
 /** Identifies one part of a snapshot. Snapshots are split so that neither side blocks for long. */
@@ -53,6 +58,9 @@ export interface MirrorPosition {
   readonly hubId: HubId;
   readonly version: number;
 }
+
+/** Two readers of a hub are only moments apart. Versions with a greater distance are from different runs of the hub. */
+export const MAX_LEAD = 65_536;
 
 export interface MirrorAnswer {
   readonly hub_id: HubId;
@@ -188,11 +196,30 @@ export class MirrorSource {
     return standing?.hubId === this.#self && standing.version <= this.#catalog.version;
   }
 
-  #partialSnapshot({ services }: PartialRequest, form: Form): Content | null {
-    const clusters = needsParts(this.#catalog) && this.#clustersFor(services, form);
+  #partialSnapshot({ services: wanted, ranks }: PartialRequest, form: Form): Content | null {
+    if (!needsParts(this.#catalog)) return null;
+    const services = ranks ? this.#fitting(wanted, ranks, form) : wanted;
+    const clusters = this.#clustersFor(services, form);
     if (!clusters) return null;
     const whole = encodeItems([...Array.from(this.#held.values(), ({ item }) => item), ...clusters], form.protocol);
     return { whole, changes: new Uint8Array(), only: { services, sums: [] } };
+  }
+
+  #fitting(services: readonly string[], ranks: readonly number[], form: Form): string[] {
+    const ranked = services
+      .map((name, at) => ({ name, rank: ranks[at] ?? 0, views: [...this.#catalog.clustersOffering(name)] }))
+      .sort((a, b) => a.rank - b.rank || a.views.length - b.views.length);
+    const taken = new Set<ClusterId>();
+    let bytes = 0;
+    return ranked.flatMap(({ name, views }) => {
+      const added = views.filter(({ record }) => !taken.has(record.clusterId));
+      if (taken.size + added.length > MAX_PARTIAL_CLUSTERS) return [];
+      const total = added.reduce((sum, view) => sum + sizeOf(itemOf(view, form)), bytes);
+      if (total > MAX_PIECE_BYTES) return [];
+      for (const { record } of added) taken.add(record.clusterId);
+      bytes = total;
+      return name;
+    });
   }
 
   #partialChanges({ services, standing, added }: PartialRequest, form: Form): Content | null {
@@ -347,7 +374,7 @@ function inForm<Cached extends { readonly form: Form }>(cached: Cached | null, f
   return cached?.form.protocol === form.protocol && cached.form.withConsul === form.withConsul ? cached : null;
 }
 
-function itemOf(view: ClusterView, { withConsul }: Form): Item {
+function itemOf(view: ClusterView, { withConsul }: Form): Extract<Item, { kind: "cluster" }> {
   return withConsul ? consulClusterItem(view) : clusterItem(view);
 }
 

@@ -163,7 +163,7 @@ export class Mirror implements CatalogView {
     if (only) this.#services = new Set(only.services);
   }
 
-  /** Applies an item. Returns the cluster's id if the item concerns a cluster. */
+  /** Applies an item, without a note in the journal. Returns the cluster's id if the item concerns a cluster. */
   take(item: Item): ClusterId | null {
     switch (item.kind) {
       case "cluster": {
@@ -194,40 +194,14 @@ export class Mirror implements CatalogView {
   }
 
   #forget({ what, name }: Gone): ClusterId | null {
-    switch (what) {
-      case "cluster":
-        this.#clusters.delete(name);
-        return name;
-      case "hub":
-        this.#hubs.delete(name);
-        return null;
-      case "links":
-        this.#links.delete(name);
-        return null;
-      case "latency":
-        this.#latencies.delete(name);
-        return null;
-      case "coordinator":
-        this.#coordinators.delete(name);
-        return null;
-      default:
-        return unreachable(what);
-    }
+    const tables = {
+      cluster: this.#clusters,
+      hub: this.#hubs,
+      links: this.#links,
+      latency: this.#latencies,
+      coordinator: this.#coordinators,
+    };
+    tables[what].delete(name);
+    return what === "cluster" ? name : null;
   }
-}
-
-/**
- * Gives a new mirror the clusters of `owners` that it lacks. Nobody checks them, so they are a last resort. Returns the
- * owners that had any. It is no method, because site Workers would have to load it.
- */
-export function inherit(mirror: Mirror, former: Mirror, owners: readonly HubId[]): HubId[] {
-  const inherited = new Set<HubId>();
-  for (const { owner, record } of former.clusters()) {
-    if (!owners.includes(owner) || mirror.cluster(record.clusterId)) continue;
-    mirror.take({ kind: "cluster", owner, vouched: false, record });
-    inherited.add(owner);
-    const hub = former.hub(owner);
-    if (hub && !mirror.hub(owner)) mirror.take({ ...hub, kind: "hub", state: "failed", since: former.hubSince(owner) });
-  }
-  return [...inherited];
 }

@@ -28,14 +28,32 @@ export function readSupplement(supplement: Supplement | undefined): Iterable<Ite
 
 /** A snapshot from which another isolate can build the mirror. */
 export function toStoredMirror(mirror: Mirror): MirrorAnswer {
-  const services = mirror.covered;
-  const items: Item[] = [
+  return snapshotOf(mirror, itemsOf(mirror), mirror.covered);
+}
+
+/**
+ * A snapshot of `later`, with the services that only `earlier` covers. No hub has had the result, so it gets the version 0,
+ * after which every hub sends a snapshot.
+ */
+export function toUnitedMirror(later: Mirror, earlier: Mirror): MirrorAnswer {
+  const isAdded = (item: Item): boolean =>
+    item.kind === "hub" || (item.kind === "cluster" && !item.record.services.some(({ name }) => later.covers(name)));
+  const services = later.covered && earlier.covered && [...new Set([...later.covered, ...earlier.covered])];
+  // Of two items with the same name, the second one counts.
+  return { ...snapshotOf(later, [...itemsOf(earlier).filter(isAdded), ...itemsOf(later)], services), version: 0 };
+}
+
+function itemsOf(mirror: Mirror): Item[] {
+  return [
     ...Array.from(mirror.hubs(), (view): Item => ({ kind: "hub", ...view, since: mirror.hubSince(view.hubId) })),
     ...Array.from(mirror.coordinators(), ([parent, hubId]): Item => ({ kind: "coordinator", parent, hubId })),
     ...Array.from(mirror.links(), ({ origin, record }) => linksItem(origin, record)),
     ...Array.from(mirror.latencies(), ({ origin, record }) => latencyItem(origin, record)),
     ...Array.from(mirror.clusters(), (view): Item => ({ kind: "cluster", ...view })),
   ];
+}
+
+function snapshotOf(mirror: Mirror, items: readonly Item[], services: readonly string[] | null): MirrorAnswer {
   return {
     hub_id: mirror.hubId,
     protocol_version: RELEASED_VERSION,

@@ -112,7 +112,12 @@ export class Registry {
 
   constructor(options: RegistryOptions) {
     const { self, config, metrics } = options;
-    const catalog = new Catalog(self, options.incarnation, () => config.registry.healthCheckTimeoutMs);
+    const catalog = new Catalog(
+      self,
+      options.incarnation,
+      () => config.registry.healthCheckTimeoutMs,
+      options.instance,
+    );
     const store = new RecordStore({
       ...options,
       self: self.hubId,

@@ -1,7 +1,9 @@
 /** The keys that an edge's clients read as flags. They travel with its sync, so that a read needs no call of its own. */
+
+import { ABSENT, folderOf, TOO_LONG } from "../../base/flags.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
-import type { KeyValues } from "../../base/wire/key-values.ts";
+import type { KeyValues, Neighbours } from "../../base/wire/key-values.ts";
 import type { Hub } from "../hub.ts";
 
 /** A key, and the version that the edge has. */
@@ -16,8 +18,20 @@ export interface ChangedFlag {
   readonly json?: string | null;
 }
 
+/** What an edge needs to answer for keys near those that its clients have just read, without another call. */
+export interface Surroundings {
+  /** Each has all keys of a folder, without those of its subfolders. */
+  readonly folders: readonly { readonly folder: string; readonly flags: readonly ChangedFlag[] }[];
+  /** No key lies strictly between the two of a pair. DNS resolvers use such gaps against made-up names (RFC 8198). */
+  readonly gaps: readonly Neighbours[];
+}
+
+type Stores = Pick<Hub, "eventual" | "missingHubs">;
+
 const MAX_FLAG_LENGTH = 4_096;
-const ABSENT = "absent";
+/** A folder is left out if it has more keys or characters, or more keys and subfolders together. */
+const FOLDER_LIMITS = { keys: 128, length: 65_536, entries: 512 } as const;
+const MAX_FOLDERS = 8;
 const STRONG = "@strong";
 
 /**
@@ -27,7 +41,7 @@ const STRONG = "@strong";
 export function changedFlags(
   asked: readonly AskedFlag[],
   strong: KeyValues,
-  { eventual, missingHubs }: Pick<Hub, "eventual" | "missingHubs">,
+  { eventual, missingHubs }: Stores,
   ctx: Context,
 ): ChangedFlag[] {
   const { all, mayHaveKeys } = missingHubs;
@@ -39,7 +53,7 @@ export function changedFlags(
       return { key, version: held, isUnconfirmed: true };
     const source = strong.keyBytes(key) > 0 ? STRONG : presentHubs;
     const version = !isCarried
-      ? "long"
+      ? TOO_LONG
       : json === null
         ? ABSENT
         : `${hash32(json)}-${hash32(json, json.length)}${source}`;
@@ -53,4 +67,44 @@ export function changedFlags(
     const reply = first.ok ? first : eventual.request({ kind: "state-eventual-get", key }, ctx);
     return reply.ok ? JSON.stringify((reply.value as { readonly value: unknown }).value) : null;
   }
+}
+
+/** Returns nothing while a missing hub may have further keys. */
+export function surroundingsOf(keys: readonly string[], strong: KeyValues, hub: Stores, ctx: Context): Surroundings {
+  if (hub.missingHubs.mayHaveKeys) return { folders: [], gaps: [] };
+  const neighbours = (key: string): Neighbours => {
+    const both = [strong.neighbours(key), hub.eventual.neighbours(key)];
+    const sideOf = (side: 0 | 1): string[] => both.flatMap((pair) => pair[side] ?? []).sort();
+    return [sideOf(0).at(-1) ?? null, sideOf(1)[0] ?? null];
+  };
+  const read = (key: string): ChangedFlag[] => changedFlags([[key, ABSENT]], strong, hub, ctx);
+  const folders = [...new Set(keys.map(folderOf))].slice(0, MAX_FOLDERS).flatMap((folder) => {
+    const flags = listFolder(folder, (key) => neighbours(key)[1], read);
+    return flags ? { folder, flags } : [];
+  });
+  const gaps = keys.filter((key) => read(key).length === 0).map(neighbours);
+  return { folders, gaps: [...new Map(gaps.map((gap) => [gap[0], gap])).values()] };
+}
+
+/** Returns null if the folder is too large. `read` returns nothing for an absent key. */
+function listFolder(
+  folder: string,
+  after: (key: string) => string | null,
+  read: (key: string) => ChangedFlag[],
+): ChangedFlag[] | null {
+  const flags: ChangedFlag[] = [];
+  let length = 0;
+  let key: string | null = folder;
+  for (let entries = 0; key?.startsWith(folder); entries++) {
+    const slash = key.indexOf("/", folder.length);
+    for (const flag of slash < 0 ? read(key) : []) {
+      flags.push(flag);
+      length += flag.key.length + (flag.json?.length ?? 0);
+    }
+    if (flags.length > FOLDER_LIMITS.keys || length > FOLDER_LIMITS.length || entries > FOLDER_LIMITS.entries)
+      return null;
+    const endOfSubfolder: string = slash < 0 ? key : `${key.slice(0, slash + 1)}\uffff`;
+    key = after(endOfSubfolder > key ? endOfSubfolder : key);
+  }
+  return flags;
 }

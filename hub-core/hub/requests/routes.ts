@@ -7,6 +7,7 @@ import type { Counts } from "../../base/telemetry/metrics.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
+import type { Progress } from "../../base/wire/progress.ts";
 import { REVOCATION_LEASES_SINCE } from "../../base/wire/versions.ts";
 import type { MirrorAnswer, MirrorRequest } from "../../catalog/mirror/index.ts";
 import type { DecisionAnswer, MadeDecision } from "../../catalog/replay/index.ts";
@@ -25,7 +26,7 @@ import type { RevokedKeys } from "../../protocols/reserved-keys/revocations.ts";
 import type { StepContext } from "../effects.ts";
 import type { Hub } from "../hub.ts";
 import { countClusters } from "./clusters.ts";
-import { type AskedFlag, type ChangedFlag, changedFlags } from "./flags.ts";
+import { type AskedFlag, type ChangedFlag, changedFlags, type Surroundings, surroundingsOf } from "./flags.ts";
 import type { ReplyTo, RequestOf } from "./requests.ts";
 import { CATALOG_LISTING, forCaller, LINE_BYTES, READ, type RulesByKind, URGENT, WRITE } from "./rules.ts";
 
@@ -58,6 +59,8 @@ export interface SyncRequest {
   /** An isolate that sends neither this nor `mirror` gets no revocations. */
   readonly revokedDigest: RevokedKeys["digest"] | null;
   readonly flags?: readonly AskedFlag[];
+  /** The keys among `flags` for which a client waits. */
+  readonly awaitedFlags?: readonly string[];
 }
 
 export interface SyncAnswer {
@@ -70,16 +73,10 @@ export interface SyncAnswer {
   readonly wait_ms: DurationMs;
   /** Absent if the hub is older, is starting, or has no global keys. */
   readonly flags?: readonly ChangedFlag[];
+  /** Answers `awaitedFlags`. Hubs of 0.5.0 omit it. */
+  readonly surroundings?: Surroundings;
   /** Older hubs omit it. */
   readonly progress?: Progress;
-}
-
-/** Lets an edge that changes hubs tell which of them knows more. */
-export interface Progress {
-  /** False while the hub is starting, or does not reach most regions. */
-  readonly is_current: boolean;
-  /** The hub's replica of the global keys. Null for a local hub. */
-  readonly log: { readonly id: number; readonly revision: number } | null;
 }
 
 export interface CatalogUpdate extends MirrorAnswer {
@@ -189,7 +186,7 @@ function route(
 }
 
 function syncEdge(hub: Hub, request: SyncRequest, ctx: Context): Reply<SyncAnswer> {
-  const { now } = ctx;
+  const [{ now }, { awaitedFlags }] = [ctx, request];
   hub.shedding.absorb(request.counts, now);
   hub.decided.add(request.decisions);
   const listed = hub.decisions.revocations.listed(now);
@@ -204,7 +201,8 @@ function syncEdge(hub: Hub, request: SyncRequest, ctx: Context): Reply<SyncAnswe
   return answered({
     catalog,
     ...(flags && { flags: changedFlags(flags, global.state.keyValues, hub, ctx) }),
-    progress: { is_current: isSynced && hub.majority.lostSince === null, log },
+    ...(flags && awaitedFlags && { surroundings: surroundingsOf(awaitedFlags, global.state.keyValues, hub, ctx) }),
+    progress: { is_current: isSynced && hub.majority.lostSince === null, log, at: now },
     revoked: checksTokens && request.revokedDigest !== listed.digest ? listed : null,
     ...(checksTokens && grantsLeases(hub, now) && { leased: true }),
     wait_ms: hub.pacer.reserveSync(now, beginsSnapshot),

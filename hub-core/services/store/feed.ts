@@ -2,6 +2,7 @@
 import type { Splits } from "../../base/config/index.ts";
 import type { AtEdges } from "../../base/config/keys/key.ts";
 import type { DurationMs } from "../../base/types.ts";
+import type { Progress } from "../../base/wire/progress.ts";
 import type { Holding, SliceUpdate } from "../../catalog/mirror/index.ts";
 import type { ServiceRules } from "../declaration/declaration.ts";
 import type { SITE, TOP_LEVEL } from "../declaration/keys.ts";
@@ -42,6 +43,8 @@ export interface FeedAnswer extends SliceUpdate {
   /** Absent if the caller has them. */
   readonly rules?: readonly SiteRules[] | undefined;
   readonly splits: Splits;
+  /** Describes the hub that has last confirmed the rules. Edges of 0.5.0 omit it. */
+  readonly progress?: Progress | undefined;
   /** Present while the sections may lack the clusters of these hubs (ROUTE-95). */
   readonly missing_hubs?: readonly string[] | undefined;
   /** Absent if there are none. */

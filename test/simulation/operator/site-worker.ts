@@ -70,7 +70,7 @@ export class SiteWorker {
     if (!insight || !answer) return false;
     const held = this.#catalog?.snapshot ?? null;
     const snapshot = completed(answer, held);
-    if (held && isBehind(snapshot.rules, held.rules)) return false;
+    if (held && isBehind(snapshot, held)) return false;
     this.#catalog = new SiteCatalog(snapshot, {} as SiteEnv, this.#catalog);
     this.#fetchedAt = this.#world.clock.now;
     const web = snapshot.rules[0]?.services.find(({ name }) => name.startsWith("web"))?.name ?? "";

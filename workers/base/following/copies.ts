@@ -8,12 +8,15 @@
 import { hash32 } from "../../../hub-core/base/random.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { seal, unseal } from "../../../lib/http/seal.ts";
+import type { Awaitable } from "../awaitable.ts";
 
 const KEY = "catalog";
 /** An isolate writes the shared copy at most this often within the freshness, however often it calls. */
 const SHARES_PER_FRESHNESS = 4;
 /** How long a data centre remembers that no region answered. */
 export const OUTAGE_KEPT_MS: DurationMs = 3_600_000;
+/** A write may fail unnoticed, or lose to that of another isolate. */
+const CHECK_EVERY_MS: DurationMs = 300_000;
 /** How long an update waits for a copy. */
 export const READ_TIMEOUT_MS: DurationMs = 1_000;
 
@@ -39,17 +42,20 @@ interface Stored<Snapshot> {
   readonly snapshot: Snapshot;
 }
 
-interface Update<Snapshot> {
+export interface Update<Snapshot> {
   /** Takes from the stored copy what a write must not lose. */
   learn?(stored: Snapshot): void;
   essence(): string;
-  /** Returns what should replace a copy with another essence, or null if that copy is better. */
-  replace(stored: Snapshot | null): Snapshot | null;
+  /** Whether a later attempt should deal with a copy that has another essence. */
+  mayWait?(stored: Snapshot): boolean;
+  /** Returns what should replace a copy with another essence, or null if that copy should stay. */
+  replace(stored: Snapshot | null): Awaitable<Snapshot | null>;
 }
 
 export class StoredCopy<Snapshot> {
   /** The essence that this isolate has last written or found stored. Null before its first update. */
   #settled: string | null = null;
+  #settledAt: Millis = 0;
   #dueAt: Millis | null = null;
 
   /** Returns null if there is no copy. Throws if it is unreadable. `renewsKey` encrypts it again if it has an earlier key. */
@@ -64,7 +70,7 @@ export class StoredCopy<Snapshot> {
 
   /** Call after each update. Writes the catalog if it differs from the copy in more than loads and measurements. */
   async keep(update: Update<Snapshot>, store: Store, now: Millis): Promise<void> {
-    if (keyedEssence(update, store) === this.#settled) return;
+    if (keyedEssence(update, store) === this.#settled && Math.abs(now - this.#settledAt) < CHECK_EVERY_MS) return;
     // A new isolate does not wait, because it may get no further request.
     const spreadMs = this.#settled === null ? 0 : store.spreadMs;
     // The upper bound matters after the clock was set back.
@@ -79,10 +85,12 @@ export class StoredCopy<Snapshot> {
     const bytes = await store.kv.get(KEY, "arrayBuffer");
     const stored = bytes && (await opened<Stored<Snapshot>>(bytes, store).catch(() => null));
     if (stored) update.learn?.(stored.snapshot);
+    if (stored && update.mayWait?.(stored.snapshot)) return;
     const essence = keyedEssence(update, store);
-    const snapshot = stored?.essence === essence ? null : update.replace(stored?.snapshot ?? null);
+    const snapshot = stored?.essence === essence ? null : await update.replace(stored?.snapshot ?? null);
     if (snapshot) await store.kv.put(KEY, await sealed({ essence, snapshot } satisfies Stored<Snapshot>, store));
     this.#settled = essence;
+    this.#settledAt = Date.now();
   }
 }
 

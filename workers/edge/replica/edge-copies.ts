@@ -1,7 +1,7 @@
 /** Reads and writes the shared and the stored copy of an edge's replica (ROUTE-85). An edge works without them. */
 import { hash32 } from "../../../hub-core/base/random.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import { needsParts } from "../../../hub-core/catalog/mirror/index.ts";
+import { type Mirror, needsParts } from "../../../hub-core/catalog/mirror/index.ts";
 import { sleep, within } from "../../../lib/waits.ts";
 import {
   type CacheEntry,
@@ -11,12 +11,17 @@ import {
   SharedCopy,
   type Store,
   StoredCopy,
+  type Update,
 } from "../../base/following/copies.ts";
+import { digestOf } from "../../base/following/essence.ts";
+import { isOfOtherLog, timeBetween } from "../../base/following/order.ts";
 import { isolateLog } from "../../base/telemetry/index.ts";
 import { callPeer, type Peer } from "../hub-client/peer-call.ts";
-import { MAX_SERVICES } from "./followed-catalog.ts";
-import type { Copy, Replica } from "./replica.ts";
+import { type Copy, type ListedService, redated, stampOf } from "./copy.ts";
+import { type CopyStatus, describeCopy } from "./copy-status.ts";
+import type { Replica } from "./replica.ts";
 import { EMPTY_SYNC, type HubClient, type Sources } from "./sources.ts";
+import { essenceOfService, lacksChange, lacksUse, listServices, rankServices } from "./stored-services.ts";
 
 const PURPOSE = "edge copy";
 const SPREAD_MS: DurationMs = 30_000;
@@ -24,8 +29,8 @@ const SPREAD_MS: DurationMs = 30_000;
 const COMPARE_EVERY_MS: DurationMs = 2_000;
 /** KV keeps a value in a data centre for a minute, so more frequent reads would find nothing new. */
 const RESTORE_EVERY_MS: DurationMs = 30_000;
-/** A write may fail, or lose to that of another isolate. */
-const OFFER_EVERY_MS: DurationMs = 300_000;
+/** A console asks for the status all the time, and a large copy takes long to decrypt. */
+const DESCRIBE_EVERY_MS: DurationMs = 3_000;
 /** KV refuses a second write within a second. */
 const RETRY_AFTER_MS: DurationMs = 1_100;
 
@@ -46,10 +51,11 @@ export class EdgeCopies {
   readonly #entry: CacheEntry;
   readonly #stored = new StoredCopy<Copy>();
   readonly #shared = new SharedCopy<Copy>();
-  /** When this isolate has last looked for each service of a large catalog in the stored copy. */
-  readonly #offered = new Map<string, Millis>();
+  /** The flags, and the services of a large catalog, that this isolate had in use when it last compared. */
+  #inUse: ReadonlySet<string> = new Set();
   #comparedAt: Millis = -Infinity;
   #tooLargeAt: Millis = -Infinity;
+  #status: { readonly at: Millis; readonly value: CopyStatus | null } = { at: -Infinity, value: null };
   #restoring: { readonly at: Millis; readonly done: Promise<unknown> } | null = null;
 
   constructor(options: CopyOptions, replica: Replica, sources: Sources, newReplica: () => Replica) {
@@ -92,40 +98,55 @@ export class EdgeCopies {
     if (!this.#store) return;
     const everyMs = this.#replica.held && !this.#replica.catalog.isNarrow ? RESTORE_EVERY_MS : READ_TIMEOUT_MS;
     if (!this.#restoring || Math.abs(now - this.#restoring.at) >= everyMs) {
-      const taking = this.#stored.read(this.#store).then((copy) => copy && this.#replica.take(copy, isLastResort));
+      const taking = this.#readStored().then((copy) => copy && this.#replica.take(copy, isLastResort));
       this.#restoring = { at: now, done: logged(taking) };
     }
     await within(READ_TIMEOUT_MS, this.#restoring.done);
   }
 
-  /** Writes the stored copy if the replica differs from it. */
-  async keep(client: HubClient): Promise<void> {
-    const [store, { held, catalog }, now] = [this.#store, this.#replica, Date.now()];
+  /** Brings the stored copy up to date if the replica differs from it. */
+  async keep(client: HubClient, isCrowded: boolean): Promise<void> {
+    const [store, replica, now] = [this.#store, this.#replica, Date.now()];
+    const { held, catalog, flags } = replica;
     if (!store || !held?.synced || catalog.cutOffSince !== null) return;
     if (Math.abs(now - this.#comparedAt) < COMPARE_EVERY_MS) return;
     this.#comparedAt = now;
-    const { mirror } = held;
-    if (mirror.isWhole && !needsParts(mirror)) {
-      await logged(this.#stored.keep(updateOf(this.#replica), store, now));
-      return;
-    }
-    // The isolates of a large catalog hold different parts, so each only makes sure that its own is included.
-    const known = new Set(mirror.services());
-    for (const [service, at] of this.#offered) if (Math.abs(now - at) >= OFFER_EVERY_MS) this.#offered.delete(service);
-    const added = catalog.routed.filter((service) => known.has(service) && !this.#offered.has(service));
-    if (added.length === 0) return;
-    for (const service of added) this.#offered.set(service, now);
-    const included = (await logged(this.#stored.read(store)))?.answer.catalog.only?.services ?? [];
-    if (included.length < MAX_SERVICES && added.some((service) => !included.includes(service)))
-      await this.renew(client, added);
+    const isLarge = !held.mirror.isWhole || needsParts(held.mirror);
+    const inUse = new Set([...flags.inUse, ...(isLarge ? catalog.used.keys() : [])]);
+    // Few isolates see the first use of a flag or service, and a quiet one would not be back after a wait.
+    const spreadMs = [...inUse].every((name) => this.#inUse.has(name)) ? store.spreadMs : 0;
+    this.#inUse = inUse;
+    const update = isLarge ? this.#updateOfPart(held.mirror, store, client, isCrowded) : updateOf(replica);
+    await logged(this.#stored.keep(update, { ...store, spreadMs }, now));
+  }
+
+  /** The isolates of a large catalog hold different parts of it. One that finds its part outdated has a hub send them all. */
+  #updateOfPart(mirror: Mirror, store: Store, client: HubClient, isCrowded: boolean): Update<Copy> {
+    const replica = this.#replica;
+    const { used } = replica.catalog;
+    const hasRest = (stored: Copy | null): boolean =>
+      stored?.contents?.essence === replica.essenceOfRest() && !lacksUse(stored.contents.services, used, Date.now());
+    return {
+      learn: (stored) => replica.takeKeys(redated(stored)),
+      essence: () =>
+        digestOf([replica.essenceOfRest(), ...Array.from(used.keys(), (name) => essenceOfService(mirror, name))]),
+      // Many isolates see each change of a cluster, and each attempt costs a hub a snapshot.
+      mayWait: (stored) => hasRest(stored) && Math.abs(Date.now() - stored.asked_at) < store.spreadMs,
+      replace: async (stored) => {
+        // A crowded hub leaves the changes of clusters to the scheduled run.
+        const isDue = !hasRest(stored) || (!isCrowded && lacksChange(stored?.contents?.services ?? [], mirror));
+        if (isDue && !(await this.#renew(store, client))) throw new Error("no hub has sent the services to store");
+        return null;
+      },
+    };
   }
 
   /** Brings the stored copy up to date now, whatever this isolate holds. It repeats a write that KV has refused. */
-  async renew(client: HubClient, added: readonly string[] = []): Promise<void> {
+  async renew(client: HubClient): Promise<void> {
     const store = this.#store;
-    if (!store || (await logged(this.#renew(store, client, added))) !== null) return;
+    if (!store || (await logged(this.#renew(store, client))) !== null) return;
     await sleep(RETRY_AFTER_MS);
-    await logged(this.#renew(store, client, added));
+    await logged(this.#renew(store, client));
   }
 
   /** Each region has a store of its own. One that cannot be reached catches up with its next scheduled run. */
@@ -137,36 +158,61 @@ export class EdgeCopies {
     await Promise.all([this.renew(client), ...calls.map(logged)]);
   }
 
-  async #renew(store: Store, client: HubClient, added: readonly string[]): Promise<void> {
-    const stored = await logged(this.#stored.read(store));
+  /** Returns null if the region has no stored copy, or if that cannot be read now. */
+  async status(): Promise<CopyStatus | null> {
+    const now = Date.now();
+    if (Math.abs(now - this.#status.at) < DESCRIBE_EVERY_MS) return this.#status.value;
+    const copy = await within(READ_TIMEOUT_MS, logged(this.#readStored()));
+    this.#status = { at: now, value: copy && describeCopy(copy) };
+    return this.#status.value;
+  }
+
+  async #readStored(): Promise<Copy | null> {
+    const copy = this.#store && (await this.#stored.read(this.#store));
+    return copy && redated(copy);
+  }
+
+  /** Returns false if no hub has answered. */
+  async #renew(store: Store, client: HubClient): Promise<boolean> {
+    const stored = await logged(this.#readStored());
     const replica = this.#newReplica();
+    replica.flags.take(this.#replica.flags.all, false);
     if (stored) replica.takeKeys(stored);
-    replica.flags.take(this.#replica.flags.all, true);
-    const services = new Set([...(stored?.answer.catalog.only?.services ?? []), ...added, ...this.#offered.keys()]);
-    for (const service of [...services].slice(0, MAX_SERVICES)) replica.catalog.need(service);
+    const ranked = rankServices(stored, this.#replica.catalog.used, Date.now());
+    const services = ranked.map(({ name }) => name);
+    const only = { services, added: services, standing: null, ranks: ranked.map(({ rank }) => rank) };
     const heard = await this.#sources.ask(client, { start: "home", isUrgent: true }, async (hub, send) => {
       const { wanted, apply } = replica.beginUpdate(hub, true, Date.now());
-      const reply = await send({ ...EMPTY_SYNC, ...replica.feature?.outgoing(false), ...wanted });
+      const mirror = wanted.mirror && { ...wanted.mirror, only };
+      const reply = await send({ ...EMPTY_SYNC, ...replica.feature?.outgoing(false), ...wanted, mirror });
       return reply.ok ? { answer: reply.value, apply } : null;
     });
     const catalog = heard?.answer.catalog;
-    if (!heard || !catalog?.synced) return;
-    // The revocations count even if the catalog is too large, or is that of a minority.
-    const isUsable = !catalog.part && (catalog.cut_off_since === undefined || !stored);
-    if (isUsable && catalog.lacks && stored) replica.take(stored);
+    if (!heard || !catalog?.synced) return false;
+    const former = stored && !isOfOtherLog(stampOf(stored).progress, heard.answer.progress) ? stored : null;
+    // The revocations count even if the catalog is that of a minority, or comes in parts from a hub of 0.5.0.
+    const isUsable = !catalog.part && (catalog.cut_off_since === undefined || !former);
+    if (isUsable && catalog.lacks && former) replica.take(former);
     heard.apply(isUsable ? heard.answer : { ...heard.answer, catalog: null });
-    if (!isUsable && stored) replica.take(stored);
-    await new StoredCopy<Copy>().keepNow(updateOf(replica), store);
+    if (!isUsable && former) replica.take(former);
+    const mirror = replica.held?.mirror;
+    await new StoredCopy<Copy>().keepNow(
+      updateOf(replica, mirror?.isWhole === false ? listServices(ranked, mirror) : null),
+      store,
+    );
+    return true;
   }
 }
 
-function updateOf(replica: Replica): Parameters<StoredCopy<Copy>["keepNow"]>[0] {
+/** `services` lists those of a large catalog. */
+function updateOf(replica: Replica, services: readonly ListedService[] | null = null): Update<Copy> {
   return {
-    learn: (stored) => replica.takeKeys(stored),
-    essence: () => replica.essence(),
+    learn: (stored) => replica.takeKeys(redated(stored)),
+    essence: () => replica.essence() + (services ? digestOf([JSON.stringify(services)]) : ""),
     replace: (stored) => {
-      const isNewer = stored && stored.asked_at > (replica.held?.heardAt ?? 0) && stored.asked_at <= Date.now();
-      return isNewer ? null : replica.export();
+      if (stored && timeBetween(replica.stamp, stampOf(redated(stored)), Date.now()) > 0) return null;
+      const copy = replica.export();
+      return copy && services ? { ...copy, contents: { essence: replica.essenceOfRest(), services } } : copy;
     },
   };
 }

@@ -2,6 +2,8 @@
  * A mirror that several callers bring up to date at the same time: the periodic sync, the long poll of watchers, and
  * reads that must be current. Their answers can arrive in any order.
  */
+
+import { BoundedMap } from "../../../hub-core/base/bounded-map.ts";
 import type { Splits } from "../../../hub-core/base/config/index.ts";
 import { isSame } from "../../../hub-core/base/json/shared-values.ts";
 import type { HubId, Millis } from "../../../hub-core/base/types.ts";
@@ -18,7 +20,9 @@ import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { isolateLog } from "../../base/telemetry/index.ts";
 
 /** Every sync names the services of a partial mirror. An isolate that is asked for more takes the whole catalog. */
-export const MAX_SERVICES = 128;
+const MAX_SERVICES = 128;
+/** Bounds the services whose use an isolate notes, and those that the stored copy lists. */
+export const MAX_USED_SERVICES = 1_024;
 
 /** One call to a hub. */
 interface Update {
@@ -42,8 +46,10 @@ export class FollowedCatalog {
   #step = 0;
   /** The step at which a copy has last replaced the mirror. */
   #copyStep = -1;
-  /** The services that callers have needed. */
+  /** The first services that callers have named, whether or not they exist. */
   readonly #services = new Set<string>();
+  /** When callers have last named each of those, and each further one that exists. */
+  readonly #usedAt = new BoundedMap<string, Millis>(MAX_SERVICES + MAX_USED_SERVICES);
   #needsWhole = false;
   #synced = false;
   #hasConsul = false;
@@ -58,6 +64,8 @@ export class FollowedCatalog {
   missingHubs: readonly HubId[] = [];
   /** Changes would not show which of the inherited clusters have been removed. */
   #needsSnapshot = false;
+  /** Whether the mirror is that of a federation which has been set up again since. */
+  #isOutlived = false;
   readonly #inherits: boolean;
   observer: CatalogObserver | null = null;
 
@@ -118,23 +126,37 @@ export class FollowedCatalog {
   need(service?: string): void {
     if (service !== undefined && this.#services.size < MAX_SERVICES) this.#services.add(service);
     else this.#needsWhole ||= service === undefined || !this.#services.has(service);
+    if (service !== undefined && (this.#services.has(service) || this.#usedAt.has(service) || this.#isOffered(service)))
+      this.#usedAt.set(service, Date.now());
   }
 
-  /** The first services that callers have named. */
-  get routed(): string[] {
-    return [...this.#services];
+  /** When callers have last named each service that has clusters. */
+  get used(): Map<string, Millis> {
+    return new Map([...this.#usedAt].filter(([service]) => this.#isOffered(service)));
+  }
+
+  #isOffered(service: string): boolean {
+    const { mirror } = this;
+    return mirror?.covers(service) === true && [...mirror.forRouting.clustersOffering(service)].length > 0;
+  }
+
+  /** Makes sure that nothing of the present mirror outlasts the next update. */
+  outlive(): void {
+    this.#isOutlived = this.mirror !== null;
   }
 
   /** Counts the needs that a mirror of these services would not meet. Null stands for a whole one. */
   missingIn(services: readonly string[] | null): number {
-    return services ? +this.#needsWhole + this.routed.filter((service) => !services.includes(service)).length : 0;
+    return services
+      ? +this.#needsWhole + [...this.#services].filter((service) => !services.includes(service)).length
+      : 0;
   }
 
   beginUpdate(): Update {
     const step = this.#step;
-    const usual = this.#needsWhole ? this.#follower.request : this.#follower.requestFor(this.routed);
+    const usual = this.#needsWhole ? this.#follower.request : this.#follower.requestFor([...this.#services]);
     const reset = { standing: null, ...(usual.only && { only: { ...usual.only, standing: null } }) };
-    const request = this.#needsSnapshot && !this.isLoading ? { ...usual, ...reset } : usual;
+    const request = (this.#needsSnapshot || this.#isOutlived) && !this.isLoading ? { ...usual, ...reset } : usual;
     return { request, apply: (answer) => (step === this.#step || this.#replacesCopy(answer)) && this.#apply(answer) };
   }
 
@@ -170,9 +192,11 @@ export class FollowedCatalog {
     }
     const { lacks = [], splits = {} } = answer;
     if (!isSame(splits, this.splits)) this.splits = splits;
-    const { mirror } = follower;
-    if (mirror !== former)
-      this.inherited = this.#inherits && mirror && former && lacks.length > 0 ? inherit(mirror, former, lacks) : [];
+    if (follower.mirror !== former) {
+      const mayInherit = this.#inherits && !this.#isOutlived && lacks.length > 0;
+      this.inherited = mayInherit && former && follower.mirror ? inherit(follower.mirror, former, lacks) : [];
+      this.#isOutlived = false;
+    }
     this.#needsSnapshot = this.inherited.some((hub) => !lacks.includes(hub));
     this.#cutOffSince = answer.cut_off_since ?? null;
     this.#synced = answer.synced;

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { EMPTY } from "../../../hub-core/hub/hub-world.test-helper.ts";
 import { scheduled } from "../serve.ts";
-import { MAX_FLAGS } from "./held-flags.ts";
+import { MAX_FLAGS } from "./flag-places.ts";
 import { Planet, REGIONS } from "./planet.test-helper.ts";
 import { useVirtualTime } from "./region.test-helper.ts";
 
@@ -444,7 +444,7 @@ describe("ROUTE-86: with edge_freshness", () => {
     expect(named(await planet.pass(5_000).then(visit))).toEqual(["later"]);
   });
 
-  test("hubs answer for long values and for further flags, and an eventual key counts too", async () => {
+  test("hubs answer for long values, an eventual key counts too, and absent keys take no place from it", async () => {
     const planet = await start(PACED);
     const edge = planet.isolate();
     await setFlag(planet, "x".repeat(5_000), "long");
@@ -453,6 +453,6 @@ describe("ROUTE-86: with edge_freshness", () => {
     expect((await edge("/api/flags/long")).json).toMatchObject({ value: "x".repeat(5_000), data_age_ms: null });
     expect((await edge("/api/flags/soft")).json).toMatchObject({ value: 7, data_age_ms: expect.any(Number) });
     for (let i = 0; i < MAX_FLAGS; i++) expect((await edge(`/api/flags/absent-${i}`)).json.exists).toBe(false);
-    expect((await edge(FLAG)).json).toMatchObject({ value: "no", data_age_ms: null });
+    expect((await edge(FLAG)).json).toMatchObject({ value: "no", data_age_ms: expect.any(Number) });
   });
 });

@@ -1,14 +1,16 @@
 /** The keys that clients read as flags, here or at the isolates whose copies this one has read. */
+import { BoundedMap } from "../../../hub-core/base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import type { RequestOf } from "../../../hub-core/hub/index.ts";
+import { afterRead, displacedBy, greaterUse, MAX_FLAGS, type Use } from "./flag-places.ts";
 import type { SyncAnswer } from "./json-answer.ts";
+import type { Wanted } from "./reports.ts";
+import { type SentFlag, Surroundings } from "./surroundings.ts";
 
-/** Every sync names all flags. Hubs answer the reads of further ones. */
-export const MAX_FLAGS = 128;
 /** The rest of a minute is for the client's own copy of a flag. */
 export const MAX_FLAG_AGE_MS: DurationMs = 45_000;
-/** A flag gives its place to another once nobody has read it for this long. */
-const UNUSED_MS: DurationMs = 3_600_000;
+const MAX_UNPLACED = 1_024;
+/** An absent flag with this many reads is more than a visitor's whim. */
+const REGULAR_READS = 8;
 
 export interface FlagValue {
   /** Null if the key is absent. */
@@ -17,9 +19,8 @@ export interface FlagValue {
   readonly heardAt: Millis;
 }
 
-export interface Flag {
+export interface Flag extends Use {
   readonly key: string;
-  readonly usedAt: Millis;
   /** The start of the last answered sync that named the key, even if its hub could not send the value. */
   readonly askedAt: Millis;
   /** True if that hub was local, older or starting, or lacked records that may have the key. */
@@ -29,101 +30,163 @@ export interface Flag {
 }
 
 interface FlagsUpdate {
-  readonly asked: NonNullable<RequestOf<"edge-sync">["flags"]>;
+  readonly wanted: Pick<Wanted, "flags" | "awaitedFlags">;
   /** A hub that `isBehind` an earlier one only fills in missing values. */
   apply(answer: SyncAnswer, isBehind: boolean): void;
 }
 
 export class HeldFlags {
-  readonly #flags = new Map<string, Flag>();
+  /** The flags that have a place, with and without a value. Every sync names them, and the copies hold them. */
+  readonly #existing = new Map<string, Flag>();
+  readonly #absent = new Map<string, Flag>();
+  /** The latest other flags. They collect reads here until they win a place. */
+  readonly #unplaced = new BoundedMap<string, Flag>(MAX_UNPLACED);
+  /** The new keys, and those without a place, for which clients wait. */
+  readonly #awaited = new Set<string>();
   readonly #usedHere = new Set<string>();
+  readonly #surroundings = new Surroundings();
 
+  /** The flags that have a place. Version 0.5.0 takes only the first 128 of a copy. */
   get all(): Flag[] {
-    return [...this.#flags.values()];
+    return [...this.#existing.values(), ...this.#absent.values()];
   }
 
-  /** In a full table, absent keys come and go, which is not worth a write. */
+  /** The keys that exist, have a place, and were read at this isolate. */
+  get inUse(): string[] {
+    return [...this.#usedHere].filter((key) => this.#existing.has(key));
+  }
+
+  /** Once their places are taken, absent keys come and go, which is not worth a write. */
   get essence(): string[] {
-    const lasting = this.all.filter(({ value }) => this.#flags.size < MAX_FLAGS || value?.json);
-    return lasting.map(({ key, version }) => `${key} ${version}`).sort();
+    const isLasting = ({ value, reads = 0 }: Flag): boolean =>
+      Boolean(value?.json) || this.#absent.size < MAX_FLAGS || reads >= REGULAR_READS;
+    return this.all
+      .flatMap((flag) => (flag.version !== null && isLasting(flag) ? `${flag.key} ${flag.version}` : []))
+      .sort();
   }
 
   get(key: string): Flag | undefined {
-    return this.#flags.get(key);
+    return this.#existing.get(key) ?? this.#absent.get(key) ?? this.#unplaced.get(key);
   }
 
-  /** Makes all later syncs include the key, if there is room. */
-  need(key: string, now: Millis): void {
-    this.#set({ key, askedAt: 0, version: null, value: null, ...this.#flags.get(key), usedAt: now }, true);
-    if (this.#flags.has(key)) this.#usedHere.add(key);
+  hasPlace(key: string): boolean {
+    return this.#existing.has(key) || this.#absent.has(key);
+  }
+
+  /** Counts a client's read. */
+  noteRead(key: string, now: Millis): void {
+    const flag = this.get(key) ?? { ...unasked(key), usedAt: now, reads: 0 };
+    this.#usedHere.add(key);
+    this.#place({ ...flag, ...afterRead(flag, now) });
+  }
+
+  /** Returns whether a sync between `since` and `now` has answered for the key. If not, the next one names it. */
+  isKnown(key: string, since: Millis, now: Millis): boolean {
+    const flag = this.get(key) ?? { ...unasked(key), usedAt: now };
+    if (flag.askedAt >= since && (flag.askedAt <= now || this.hasPlace(key))) return true;
+    const near = this.#surroundings.lookUp(key, since, now);
+    this.#place(near ? answered(flag, near.sent, near.askedAt) : flag);
+    if (!near && !this.#isFollowed(key) && this.#awaited.size < MAX_FLAGS) this.#awaited.add(key);
+    return near !== null;
   }
 
   /** Whether a sync since `at` has named every flag that this isolate's clients read. */
   areAskedSince(at: Millis): boolean {
-    return [...this.#usedHere].every((key) => (this.#flags.get(key)?.askedAt ?? at) >= at);
+    return [...this.#usedHere, ...this.#awaited].every((key) => (this.get(key)?.askedAt ?? at) >= at);
   }
 
   beginUpdate(askedAt: Millis): FlagsUpdate {
-    const before = this.all;
+    for (const key of this.#awaited) if (this.#isFollowed(key)) this.#awaited.delete(key);
+    const awaitedFlags = [...this.#awaited];
+    const before = [...this.all, ...awaitedFlags.flatMap((key) => this.#unplaced.get(key) ?? [])];
     return {
-      asked: before.map(({ key, version }) => [key, version]),
-      apply: ({ flags: changed }, isBehind) => {
-        const updated = before.map((flag): Flag => {
-          const sent = changed?.find(({ key }) => key === flag.key);
-          if (!changed || sent?.version === flag.version) return { ...flag, askedAt, isUnconfirmed: true };
-          const { version, json } = sent ?? { ...flag, json: flag.value?.json };
-          return {
-            ...flag,
-            askedAt,
-            isUnconfirmed: sent?.isUnconfirmed ?? false,
-            version,
-            value: json === undefined ? null : { json, heardAt: askedAt },
-          };
-        });
-        this.take(updated, isBehind);
+      wanted: {
+        ...(before.length > 0 && { flags: before.map(({ key, version }) => [key, version]) }),
+        ...(awaitedFlags.length > 0 && { awaitedFlags }),
+      },
+      apply: ({ flags: changed, surroundings }, isBehind) => {
+        const sent = new Map(changed?.map((flag) => [flag.key, flag]));
+        for (const flag of before) {
+          const held = this.get(flag.key) ?? flag;
+          // A copy has brought a later value during the call. A time in the future is from before a step of the clock.
+          if (askedAt < held.askedAt && held.askedAt <= Date.now()) continue;
+          const next = changed ? answered(flag, sent.get(flag.key), askedAt) : { ...held, isUnconfirmed: true };
+          const goesBack = isBehind && held.value !== null && held.version !== next.version;
+          this.#place({ ...(goesBack ? held : next), askedAt, ...greaterUse(held, flag) });
+        }
+        for (const key of awaitedFlags) this.#awaited.delete(key);
+        if (surroundings && !isBehind) this.#surroundings.add(surroundings, askedAt);
       },
     };
   }
 
-  take(flags: readonly Flag[], isBehind: boolean): void {
-    for (const flag of flags) {
-      const held = this.#flags.get(flag.key) ?? flag;
-      // A time in the future is from before a step of the clock.
-      const isNewer = flag.askedAt >= held.askedAt || held.askedAt > Date.now();
-      const goesBack = isBehind && held.value !== null && held.version !== flag.version;
-      const kept = !isNewer ? held : goesBack ? { ...held, askedAt: flag.askedAt } : flag;
-      this.#set({ ...kept, usedAt: Math.max(held.usedAt, flag.usedAt) });
-    }
+  /**
+   * Takes the flags of a copy. Unless it `isLater`, it changes no value. Its flags get their places first, so that all
+   * isolates come to the same ones, and stop writing.
+   */
+  take(flags: readonly Flag[], isLater: boolean): void {
+    const now = Date.now();
+    const merged = flags.map((flag): Flag => {
+      const held = this.get(flag.key) ?? flag;
+      const isNewer = held.version === null ? flag.version !== null : isLater && supersedes(flag, held, now);
+      return { ...(isNewer ? flag : held), ...greaterUse(held, flag) };
+    });
+    const keys = new Set(flags.map(({ key }) => key));
+    const others = this.all.filter(({ key }) => !keys.has(key));
+    this.#existing.clear();
+    this.#absent.clear();
+    for (const flag of [...merged, ...others]) this.#place(flag);
   }
 
-  #set(flag: Flag, isNeeded = false): void {
-    if (this.#flags.size >= MAX_FLAGS && !this.#flags.has(flag.key)) {
-      const evicted = this.#evictedBy(flag, isNeeded);
-      if (!evicted) return;
-      this.#flags.delete(evicted.key);
-      this.#usedHere.delete(evicted.key);
-    }
-    this.#flags.set(flag.key, flag);
-  }
-
-  /** A program with a flag for each user must not crowd out its other flags, or those of another namespace. */
-  #evictedBy({ key, usedAt, value }: Flag, isNeeded: boolean): Flag | undefined {
+  /** Keeps the keys, so that the next sync asks for them. */
+  forgetValues(): void {
     const { all } = this;
-    const isSpare = (flag: Flag): boolean => !flag.value?.json && !this.#usedHere.has(flag.key);
-    return (
-      all.find((flag) => usedAt - flag.usedAt >= UNUSED_MS) ??
-      overShare(all, key, "") ??
-      (isNeeded || value?.json ? all.find(isSpare) : undefined)
-    );
+    this.#unplaced.clear();
+    this.#surroundings.clear();
+    for (const flag of all) this.#place(withoutValue(flag));
+  }
+
+  #isFollowed(key: string): boolean {
+    return this.hasPlace(key) && this.get(key)?.version !== null;
+  }
+
+  #place(flag: Flag): void {
+    const { key } = flag;
+    const [places, others] = flag.value?.json ? [this.#existing, this.#absent] : [this.#absent, this.#existing];
+    others.delete(key);
+    if (places.size >= MAX_FLAGS && !places.has(key)) {
+      const displaced = displacedBy(flag, [...places.values()]);
+      const loser = displaced ?? flag;
+      places.delete(loser.key);
+      this.#usedHere.delete(loser.key);
+      this.#unplaced.renew(loser.key, loser);
+      if (!displaced) return;
+    }
+    this.#unplaced.delete(key);
+    places.set(key, flag);
   }
 }
 
-/** Returns a flag from a folder under `prefix` that has clearly more of them than the folder of `key`. */
-function overShare(flags: readonly Flag[], key: string, prefix: string): Flag | undefined {
-  const folderOf = (name: string): string => name.slice(0, name.indexOf("/", prefix.length) + 1);
-  const folders = Map.groupBy(flags, (flag) => folderOf(flag.key));
-  const own = folders.get(folderOf(key)) ?? [];
-  const [largest = []] = [...folders.values()].sort((a, b) => b.length - a.length);
-  if (largest.length > own.length + 1) return largest.at(-1);
-  return folderOf(key) === "" ? undefined : overShare(own, key, folderOf(key));
+export function withoutValue({ key, usedAt, reads }: Flag): Flag {
+  return { ...unasked(key), usedAt, reads };
+}
+
+function unasked(key: string): Omit<Flag, keyof Use> {
+  return { key, askedAt: 0, version: null, value: null };
+}
+
+/** A hub sends only what has changed, or what it cannot confirm. */
+function answered(flag: Flag, sent: SentFlag | undefined, askedAt: Millis): Flag {
+  if (sent?.version === flag.version && sent.json === undefined && sent.isUnconfirmed)
+    return { ...flag, askedAt, isUnconfirmed: true };
+  const { version, json } = sent ?? { ...flag, json: flag.value?.json };
+  const value = json === undefined ? null : { json, heardAt: askedAt };
+  return { ...flag, askedAt, isUnconfirmed: sent?.isUnconfirmed ?? false, version, value };
+}
+
+/** A sync that has only named a key does not make its value newer. */
+function supersedes(flag: Flag, held: Flag, now: Millis): boolean {
+  const at = ({ value, askedAt }: Flag): Millis =>
+    flag.version === held.version ? askedAt : (value?.heardAt ?? askedAt);
+  return flag.version !== null && (at(flag) >= at(held) || at(held) > now);
 }

@@ -2,6 +2,7 @@
 import { REVOCATION_LEASE_MS } from "../../../hub-core/base/time/edge-pace.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import { type AnswerTo, type Caller, Revocations } from "../../../hub-core/hub/index.ts";
+import { LAG_MS, outlasts, type Stamp, timeBetween } from "../../base/following/order.ts";
 
 /**
  * - `valid`, `revoked`: the edge may answer alone.
@@ -21,10 +22,8 @@ interface List {
 }
 
 /** The answer that knew the most. */
-interface Origin {
+export interface Origin extends Stamp {
   readonly hub: HubId;
-  readonly askedAt: Millis;
-  readonly progress: Answer["progress"];
 }
 
 /** One call to a hub. */
@@ -33,11 +32,6 @@ interface ListUpdate {
   apply(answer: Answer): void;
 }
 
-/**
- * A hub that lags notices within this time that it is cut off. If it still counts as current, then the revocation was
- * undone, or the hubs were restored to an earlier state.
- */
-const LAG_MS: DurationMs = 300_000;
 /** No hub has this digest, so each sends its list. */
 const MERGED = -1;
 
@@ -80,6 +74,10 @@ export class HeldRevocations {
     return this.#askedAt;
   }
 
+  get origin(): Origin | null {
+    return this.#origin;
+  }
+
   /** The fields of an answer that would give this list to a new isolate. */
   get received(): Answer {
     const progress = this.#origin?.progress;
@@ -90,9 +88,9 @@ export class HeldRevocations {
     };
   }
 
-  /** Whether an earlier answer provably had later global keys. */
-  isAheadOf(answer: Answer, askedAt: Millis): boolean {
-    return (this.#leadOf(answer) ?? 0) < 0 && !this.#outlastsLag(answer, askedAt);
+  /** Whether an earlier answer provably had later global keys. With `lagMs`, a hub's own answer may outlast that one. */
+  isAheadOf(next: Stamp, lagMs?: DurationMs): boolean {
+    return (this.#leadOf(next) ?? 0) < 0 && (lagMs === undefined || !this.#isOutlastedBy(next, lagMs));
   }
 
   /** Answers can arrive in any order. One without a list confirms the list that the isolate had when it asked. */
@@ -105,34 +103,50 @@ export class HeldRevocations {
         const isLatest = askedAt >= this.#askedAt;
         const isAhead = (this.#leadOf(answer) ?? 0) > 0 && this.#askedAt - askedAt < LAG_MS;
         if (epoch !== this.#epoch || !keys || !(isLatest || isAhead)) return;
-        this.#take(keys, answer, { hub, askedAt, progress: answer.progress });
-        if (!isLatest) return;
-        this.#isLeased = answer.leased ?? false;
-        this.#askedAt = askedAt;
+        const origin = { hub, askedAt, progress: answer.progress };
+        this.#take(keys, origin, this.#isOutlastedBy(origin));
+        if (isLatest) this.#renewLease(answer, askedAt);
       },
     };
   }
 
+  /** Takes the list of a copy. Unlike a hub, a copy never outlasts a later list, because its age is less certain. */
+  takeCopy(answer: Answer, origin: Origin, listedAt: Millis): void {
+    const [held, now] = [this.#origin, Date.now()];
+    const isLater = !held || timeBetween(held, origin, now) >= 0;
+    const isAhead = held && (this.#leadOf(origin) ?? 0) > 0 && timeBetween(origin, held, now) < LAG_MS;
+    if (!answer.revoked || !(isLater || isAhead)) return;
+    const isFirst = this.#list === null;
+    this.#take(answer.revoked, origin, isFirst);
+    if (listedAt <= now && listedAt >= this.#askedAt) this.#renewLease(answer, listedAt);
+    else if (isFirst) this.#renewLease(answer, 0);
+  }
+
+  #renewLease({ leased = false }: { readonly leased?: boolean }, askedAt: Millis): void {
+    this.#isLeased = leased;
+    this.#askedAt = askedAt;
+  }
+
   /** A hub that may know less than an earlier one can add revocations, but cannot undo any. */
-  #take(keys: Keys, answer: Answer, origin: Origin): void {
+  #take(keys: Keys, origin: Origin, overrules: boolean): void {
     const held = this.#list?.keys;
-    const lead = this.#leadOf(answer);
-    const isSameHub = origin.hub === this.#origin?.hub && answer.progress?.is_current !== false;
-    const knowsAll = (lead === null ? isSameHub : lead >= 0) || this.#outlastsLag(answer, origin.askedAt);
-    const all = knowsAll || !held ? keys : merged(keys, held, origin.askedAt);
+    const lead = this.#leadOf(origin);
+    const isSameHub = origin.hub === this.#origin?.hub && origin.progress?.is_current !== false;
+    const knowsAll = (lead === null ? isSameHub : lead >= 0) || overrules;
+    const all = knowsAll || !held ? keys : merged(keys, held, Math.min(origin.askedAt, Date.now()));
     if (knowsAll || (lead === null && all === keys)) this.#origin = origin;
     if (!held || all.digest !== held.digest || all.digest === MERGED)
       this.#list = { keys: all, revocations: Revocations.from(all) };
   }
 
   /** The revisions by which the answer is ahead. Null for local hubs, older hubs and different logs. */
-  #leadOf({ progress }: Answer): number | null {
+  #leadOf({ progress }: Pick<Stamp, "progress">): number | null {
     const [next, held] = [progress?.log, this.#origin?.progress?.log];
     return next && held?.id === next.id ? next.revision - held.revision : null;
   }
 
-  #outlastsLag({ progress }: Answer, askedAt: Millis): boolean {
-    return progress?.is_current !== false && askedAt - (this.#origin?.askedAt ?? 0) >= LAG_MS;
+  #isOutlastedBy(answer: Stamp, lagMs?: DurationMs): boolean {
+    return outlasts(answer, this.#origin ?? { askedAt: 0 }, lagMs);
   }
 }
 

@@ -7,11 +7,13 @@ import { RECORDS_MISSING } from "../../../hub-core/base/missing-records.ts";
 import type { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
 import { SYNCS_PER_SECOND } from "../../../hub-core/base/time/edge-pace.ts";
 import { maxCatalogAgeMs } from "../../../hub-core/base/time/freshness.ts";
+import { RateLimit } from "../../../hub-core/base/time/rate-limit.ts";
 import type { Coordinates, DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
+import type { Progress } from "../../../hub-core/base/wire/progress.ts";
 import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
 import type { Caller, ReplyTo } from "../../../hub-core/hub/index.ts";
 import type { IsolateClock } from "../../../lib/isolate-clock.ts";
-import { within } from "../../../lib/waits.ts";
+import { sleep, within } from "../../../lib/waits.ts";
 import { type Awaitable, andThen } from "../../base/awaitable.ts";
 import { MirrorConfirmation } from "./confirmation.ts";
 import { EagerPolicy } from "./eager-policy.ts";
@@ -31,6 +33,11 @@ import { CALL_LOST_MS, EXPIRED_PATIENCE_MS, PATIENCE_MS, Syncer, type SyncerPart
 
 /** The client waits a second for a flag. */
 const FLAG_PATIENCE_MS: DurationMs = 800;
+/** The running sync may lack a new flag, and the next one may be full. */
+const FLAG_SYNCS = 3;
+/** Visitors may name any number of flags. All that arrive between two syncs share the second one. */
+const FLAG_SYNCS_PER_SECOND = 4;
+const FLAG_SYNC_BURST_MS: DurationMs = 5_000;
 /** Bounds the requests that an outage of a busy service keeps open. */
 export const MAX_AWAITING_SYNC = 64;
 /** The errors that a newer catalog may turn into a route. */
@@ -82,6 +89,7 @@ export class HubSync {
   readonly #confirmation: MirrorConfirmation;
   readonly #hubCount: number;
   readonly #gossipIntervalMs: DurationMs;
+  readonly #flagSyncs = new RateLimit({ perSecond: () => FLAG_SYNCS_PER_SECOND, burstMs: FLAG_SYNC_BURST_MS });
   /** The errors that have waited for a newer catalog since a sync began. */
   #awaiting = { since: -Infinity, count: 0 };
 
@@ -183,20 +191,35 @@ export class HubSync {
   /** Returns a flag with the verdict on the caller's token. */
   async checkedFlag(client: HubClient, key: string, caller: Caller): Promise<CheckedFlag> {
     const [{ flags }, contact, now] = [this.#replica, this.#contact, this.#syncer.now()];
-    flags.need(key, now);
+    flags.noteRead(key, now);
     const deadline = now + FLAG_PATIENCE_MS;
     const since = now - Math.min(this.#policy.maxAgeMs, MAX_FLAG_AGE_MS);
-    const isMissing = (): boolean => (flags.get(key)?.askedAt ?? since) < since && !contact.isInOutage(Date.now());
+    const isMissing = (): boolean => !flags.isKnown(key, since, Date.now()) && !contact.isInOutage(Date.now());
+    // The sync that begins below names the key only after this.
+    isMissing();
     const waits = [this.#refresh(client, null, true), this.#lease.renew(client)];
     if (waits.some(Boolean)) await within(deadline - Date.now(), Promise.all(waits));
     // A sync that began earlier lacks the key.
-    for (let syncs = 0; syncs < 2 && isMissing() && Date.now() < deadline; syncs++) {
-      this.#policy.startEarly(client, Date.now());
-      if (this.#syncer.isRunning) await this.#syncer.join(deadline);
-    }
+    for (let syncs = 0; syncs < FLAG_SYNCS && isMissing() && Date.now() < deadline; syncs++)
+      await this.#syncForFlag(client, deadline);
+    // No later sync renews a flag without a place.
+    const isLeftBehind = !flags.hasPlace(key) && isMissing();
     const { value, isUnconfirmed = false } = flags.get(key) ?? {};
-    const held = value && !contact.isAbandoned ? { ...value, needsHub: isUnconfirmed && this.wasAnswered } : null;
-    return { held, verdict: this.lastVerdict(caller) };
+    const needsHub = (isUnconfirmed || isLeftBehind) && this.wasAnswered;
+    return { held: value && !contact.isAbandoned ? { ...value, needsHub } : null, verdict: this.lastVerdict(caller) };
+  }
+
+  /** Joins the running sync, or else the next one that the limit on such syncs allows. */
+  async #syncForFlag(client: HubClient, deadline: Millis): Promise<void> {
+    const syncer = this.#syncer;
+    const { startedAt } = syncer;
+    const allowedAt = syncer.isRunning ? null : this.#flagSyncs.take("", Date.now());
+    if (allowedAt !== null) await sleep(Math.min(allowedAt - Date.now(), 1_000 / FLAG_SYNCS_PER_SECOND));
+    if (syncer.startedAt === startedAt) {
+      if (allowedAt !== null) this.#flagSyncs.take("", Date.now());
+      this.#policy.startEarly(client, Date.now());
+    }
+    if (syncer.isRunning) await syncer.join(deadline);
   }
 
   /** Counts a request that has ended, and plans the sync that takes its metrics to a hub. */
@@ -237,6 +260,11 @@ export class HubSync {
   /** Whether the isolate has nothing but an old copy. */
   get isRestored(): boolean {
     return !this.#contact.hasHeard && this.isOutdated(Date.now());
+  }
+
+  /** Describes the hub that has last confirmed the global keys which this isolate has. */
+  get progress(): Progress | undefined {
+    return this.#replica.revoked.origin?.progress;
   }
 
   /** Whether the mirror is that of another region's hub. */

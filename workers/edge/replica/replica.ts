@@ -1,24 +1,18 @@
 /** Everything that an isolate gets from syncs. It is updated by a hub's answer, or by the copy of another isolate. */
 import type { Settings } from "../../../hub-core/base/config/index.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
+import type { Progress } from "../../../hub-core/base/wire/progress.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
-import { toStoredMirror } from "../../../hub-core/catalog/mirror/index.ts";
+import { MAX_LEAD, toStoredMirror } from "../../../hub-core/catalog/mirror/index.ts";
 import { digestOf, essenceOf } from "../../base/following/essence.ts";
+import { isOfOtherLog, LAG_MS, type Stamp, timeBetween } from "../../base/following/order.ts";
+import { type Copy, inPast, originOf, stampOf, united, withFlagTimes } from "./copy.ts";
 import { FollowedCatalog } from "./followed-catalog.ts";
 import { type Held, HeldCatalog } from "./held-catalog.ts";
-import { type Flag, HeldFlags } from "./held-flags.ts";
+import { HeldFlags, MAX_FLAG_AGE_MS, withoutValue } from "./held-flags.ts";
 import { HeldRevocations } from "./held-revocations.ts";
-import { fromJson, type JsonAnswer, type SyncAnswer, toJson } from "./json-answer.ts";
+import { fromJson, type SyncAnswer, toJson } from "./json-answer.ts";
 import type { SyncPart, Wanted } from "./reports.ts";
-
-/** The answer that a hub would have given to a new isolate. Later builds must still read this form, because it is stored. */
-export interface Copy {
-  readonly asked_at: Millis;
-  /** The same time for the revocations, which can be newer than the catalog. */
-  readonly listed_at: Millis;
-  readonly answer: JsonAnswer & { readonly catalog: NonNullable<JsonAnswer["catalog"]> };
-  readonly flags: readonly Flag[];
-}
 
 /** One call to a hub. */
 export interface Update {
@@ -35,6 +29,10 @@ export class Replica {
   /** The fingerprint of the revocations in `revoked`. */
   fingerprint: number | undefined;
   readonly #routing: HeldCatalog;
+  /** Describes the hub that has last confirmed the catalog. */
+  #progress: Progress | undefined;
+  /** The same for the latest hub that had a log, which a local or starting one lacks. */
+  #logged: Progress | undefined;
 
   constructor(limits: Settings["limits"], feature: SyncPart | null, hasStore: boolean) {
     this.catalog = new FollowedCatalog(hasStore);
@@ -51,60 +49,99 @@ export class Replica {
     return now - (this.held?.heardAt ?? -Infinity);
   }
 
+  /** When a hub has last confirmed the catalog. */
+  get stamp(): Stamp {
+    return { askedAt: this.held?.heardAt ?? 0, progress: this.#progress };
+  }
+
   beginUpdate(hub: HubId, withCatalog: boolean, askedAt: Millis): Update {
     const mirror = this.catalog.beginUpdate();
     const list = this.revoked.beginUpdate(askedAt, hub);
     const flags = this.flags.beginUpdate(askedAt);
     return {
-      wanted: {
-        mirror: withCatalog ? mirror.request : null,
-        revokedDigest: list.revokedDigest,
-        ...(flags.asked.length > 0 && { flags: flags.asked }),
-      },
+      wanted: { mirror: withCatalog ? mirror.request : null, revokedDigest: list.revokedDigest, ...flags.wanted },
       apply: (answer) => {
-        const isBehind = this.revoked.isAheadOf(answer, askedAt);
+        const stamp = { askedAt, progress: answer.progress };
+        // With the age that a flag may have, its value follows restored hubs within `LAG_MS`.
+        const isBehind = this.revoked.isAheadOf(stamp, LAG_MS - MAX_FLAG_AGE_MS);
+        this.#enterLog(stamp);
         list.apply(answer);
         flags.apply(answer, isBehind);
-        return this.#follow(answer, askedAt, isBehind, mirror.apply);
+        return this.#follow(answer, stamp, isBehind, mirror.apply);
       },
     };
   }
 
+  /** Nothing that a destroyed federation had may fill the gaps of a new one. */
+  #enterLog({ progress }: Stamp): void {
+    if (isOfOtherLog(this.#logged, progress)) {
+      this.catalog.outlive();
+      this.flags.forgetValues();
+    }
+    if (progress?.log) this.#logged = progress;
+  }
+
   #follow(
     answer: SyncAnswer,
-    askedAt: Millis,
+    { askedAt, progress }: Stamp,
     isBehind: boolean,
     apply: (catalog: NonNullable<SyncAnswer["catalog"]>) => boolean,
   ): boolean {
     const { catalog } = answer;
     if (!isBehind || !this.held) this.feature?.receive(answer);
     this.fingerprint = catalog?.revocations;
-    if (catalog && !apply(catalog)) return false;
-    if (catalog) this.#routing.noteSync(askedAt);
+    if (!catalog) return true;
+    if (!apply(catalog)) return false;
+    this.#progress = progress && { ...progress, log: this.#logged?.log ?? null };
+    this.#routing.noteSync(askedAt);
     return true;
   }
 
   /** Takes the revocations and the flags of a copy, as far as they are newer. */
-  takeKeys({ listed_at: askedAt, answer, flags }: Copy): void {
-    this.flags.take(flags, this.revoked.isAheadOf(answer, askedAt));
-    this.revoked.beginUpdate(Math.min(askedAt, Date.now()), answer.catalog.hub_id).apply(answer);
+  takeKeys(copy: Copy): void {
+    const [stamp, origin, own, now] = [stampOf(copy), originOf(copy), this.revoked.origin, Date.now()];
+    if (!this.#logged || timeBetween(this.stamp, stamp, now) > 0) this.#enterLog(stamp);
+    const isAhead = (copy.answer.progress?.log?.revision ?? 0) > (own?.progress?.log?.revision ?? Infinity);
+    const isLater = !own || (!this.revoked.isAheadOf(origin) && (isAhead || timeBetween(own, origin, now) >= 0));
+    const flags = isOfOtherLog(this.#logged, stamp.progress) ? copy.flags.map(withoutValue) : copy.flags;
+    this.flags.take(
+      flags.map((flag) => withFlagTimes(flag, (at) => inPast(at, now))),
+      isLater,
+    );
+    this.revoked.takeCopy(copy.answer, origin, copy.listed_at);
   }
 
-  /** Returns whether the copy has replaced the catalog too. As a last resort, an older copy does so if it has more services. */
+  /**
+   * Takes what a copy has that is newer. Returns true if that is everything, so that a hub would add nothing. As a last
+   * resort, the replica gets the services that only one of the two has.
+   */
   take(copy: Copy, isLastResort = false): boolean {
-    const { asked_at: askedAt, answer } = copy;
     const { catalog, held } = this;
-    const { hub_id, version, only, protocol_version } = answer.catalog;
-    const isBehind = this.revoked.isAheadOf(answer, askedAt);
+    const { only, protocol_version } = copy.answer.catalog;
+    const isBehind = this.revoked.isAheadOf(originOf(copy));
+    const isLater = !held || timeBetween(this.stamp, stampOf(copy), Date.now()) > 0;
+    const isOfOtherFederation = isOfOtherLog(this.#logged, stampOf(copy).progress);
     this.takeKeys(copy);
     if (protocol_version > NEWEST_VERSION || catalog.isLoading) return false;
     const gain = catalog.missingIn(held?.mirror.covered ?? null) - catalog.missingIn(only?.services ?? null);
-    if (held && !(askedAt > held.heardAt ? gain >= 0 : isLastResort && gain > 0)) return false;
-    // An unchanged mirror keeps the router's tables.
-    const isSame = held?.mirror.hubId === hub_id && held.mirror.version >= version && !catalog.isNarrow;
+    if (isLater && (!held || gain >= 0 || isOfOtherFederation)) return this.#takeCatalog(copy, isBehind) && !isBehind;
+    if (!isLastResort || isOfOtherFederation || (!isLater && gain <= 0)) return false;
+    // The mirror of a starting hub cannot be exported, and is not worth keeping.
+    const own = this.export();
+    this.#takeCatalog(!own ? copy : isLater ? united(copy, own) : united(own, copy), isLater && isBehind);
+    return false;
+  }
+
+  #takeCatalog(copy: Copy, isBehind: boolean): boolean {
+    const { catalog, held } = this;
+    const { answer } = copy;
     const { only: _, ...unchanged } = answer.catalog;
+    // An unchanged mirror keeps the router's tables.
+    const lead = held?.mirror.hubId === unchanged.hub_id ? held.mirror.version - unchanged.version : -1;
+    const isSame = lead >= 0 && lead < MAX_LEAD && unchanged.version > 0 && !catalog.isNarrow;
     const taken = fromJson(isSame ? { ...answer, catalog: { ...unchanged, whole: null } } : answer);
-    return this.#follow(taken, Math.min(askedAt, Date.now()), isBehind, (snapshot) => catalog.takeCopy(snapshot));
+    const stamp = { ...stampOf(copy), askedAt: inPast(copy.asked_at, Date.now()) };
+    return this.#follow(taken, stamp, isBehind, (snapshot) => catalog.takeCopy(snapshot));
   }
 
   /** Null unless the catalog is complete. */
@@ -134,17 +171,23 @@ export class Replica {
     });
     return {
       asked_at: heardAt,
+      progress: this.#progress,
       listed_at: Math.max(0, this.revoked.askedAt),
+      confirmed_at: this.revoked.origin?.askedAt,
       answer: answer as Copy["answer"],
       flags: this.flags.all,
     };
   }
 
   essence(): string {
-    const { held } = this;
+    const mirror = this.held?.mirror;
+    return digestOf([mirror ? essenceOf(mirror) : "", JSON.stringify(mirror?.covered), this.essenceOfRest()]);
+  }
+
+  /** Leaves out the clusters. */
+  essenceOfRest(): string {
     const { revoked, leased } = this.revoked.received;
-    const rest = [held?.splits, this.catalog.sites, revoked, leased, this.flags.essence, held?.mirror.covered];
-    const changing = JSON.stringify(rest) + (this.feature?.essence ?? "");
-    return digestOf([held ? essenceOf(held.mirror) : "", changing, ...this.catalog.missingHubs]);
+    const rest = [this.#logged?.log?.id, this.held?.splits, this.catalog.sites, revoked, leased, this.flags.essence];
+    return digestOf([JSON.stringify(rest), this.feature?.essence ?? "", ...this.catalog.missingHubs]);
   }
 }

@@ -20,7 +20,7 @@ const ANSWER_WITHIN_MS: DurationMs = 3_000;
  */
 const OLDER_HUB_WAIT_MS: DurationMs = 500;
 
-export type Wanted = Pick<RequestOf<"edge-sync">, "mirror" | "revokedDigest" | "flags">;
+export type Wanted = Pick<RequestOf<"edge-sync">, "mirror" | "revokedDigest" | "flags" | "awaitedFlags">;
 
 /** A feature adds its fields to the isolate's syncs, so that it needs no calls of its own. */
 export interface SyncPart {

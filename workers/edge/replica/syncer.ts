@@ -191,7 +191,7 @@ export class Syncer {
 
   async #keepCopies(client: HubClient, sharing: Promise<void> | null, wasAnswered: boolean): Promise<void> {
     if (sharing) await sharing;
-    if (wasAnswered) await this.#parts.copies.keep(client);
+    if (wasAnswered) await this.#parts.copies.keep(client, this.#parts.contact.isCrowded);
   }
 
   /** Makes one call, or several for a large snapshot. Returns false if no hub answers. The mirror then stays as it is. */
@@ -216,7 +216,7 @@ export class Syncer {
           // With the catalog of a starting hub, each route would wait for hubs.
           if (!synced && replica.held?.synced) return null;
         }
-        return { answer: reply.value, apply };
+        return { answer: reply.value, apply, hasFlags: wanted.flags !== undefined };
       });
       isOver = true;
       if (heard === null || this.#startedAt !== startedAt) return heard !== null;
@@ -224,7 +224,7 @@ export class Syncer {
       const isComplete = heard.apply(heard.answer);
       // The rest of a snapshot may take long.
       this.#owner.onProgress(false);
-      if (!heard.answer.flags && replica.flags.all.length > 0) sources.own.returnSoon(askedAt);
+      if (!heard.answer.flags && heard.hasFlags) sources.own.returnSoon(askedAt);
       const hasMoved = contact.isCrowded && sources.isOwn(replica.catalog.hubId) && sources.own.spread(askedAt);
       if (isComplete && !hasMoved && !replica.catalog.isNarrow) return true;
     }

@@ -202,6 +202,7 @@ export const siteFeedRoutes = newRoutes().openapi(postFeed, async (c) => {
     rules_digest: digest,
     ...(asked.rules_digest !== digest && { rules: isTooOld ? withoutSingleActive(rules) : rules }),
     splits,
+    progress: sync.progress,
     ...(missingHubs.length > 0 && { missing_hubs: missingHubs }),
     cautions: state.findings.cautions?.filter(isOfSite),
     usual_times: state.findings.usual_times?.filter(isOfSite),

@@ -37,6 +37,8 @@ import { HubDirectory } from "./hub-directory.ts";
 
 /** Catalog versions reserved per incarnation. This leaves room for 2²¹ incarnations in a safe integer. */
 const VERSIONS_PER_RUN = 2 ** 32;
+/** A run begins at any of this many of its versions. */
+const FIRST_VERSIONS = 2 ** 30;
 /**
  * Cluster changes kept for incremental readers, enough for a few seconds at peak rate. A slower reader reloads
  * everything.
@@ -92,14 +94,17 @@ export class Catalog implements CatalogView {
   /** Null until the first listing, which most hubs never get. */
   #sortedIds: SortedList<ClusterId> | null = null;
 
-  /** The version is derived from the incarnation, so it keeps increasing across restarts. */
-  constructor(self: HubIdentity, incarnation: number, checkMs: () => DurationMs = () => 0) {
+  /**
+   * The version is derived from the incarnation, so it keeps increasing across restarts. A hub with new or rewound storage
+   * repeats an incarnation. The random `instance` keeps it from repeating versions too, of which readers may still hold one.
+   */
+  constructor(self: HubIdentity, incarnation: number, checkMs: () => DurationMs = () => 0, instance = 0) {
     this.#grace = new HandoverGrace(checkMs);
     this.#self = self.hubId;
     const isOlder = (hub: HubId): boolean => predatesDecisions(this.hub(hub));
     this.claims = new ClusterIndex(self.hubId, (hub) => this.directory.isGone(hub), isOlder, this.#grace);
     this.#views = this.claims.views;
-    this.#version = incarnation * VERSIONS_PER_RUN;
+    this.#version = incarnation * VERSIONS_PER_RUN + (instance % FIRST_VERSIONS);
     this.#journal = new ChangeJournal(JOURNAL_ENTRIES, this.#version);
     this.directory = new HubDirectory(self, incarnation, (hubId, now) => {
       this.#version += 1;

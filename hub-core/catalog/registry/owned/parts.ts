@@ -24,6 +24,8 @@ import type { Succession } from "./succession.ts";
 export interface RegistryOptions {
   readonly self: HubIdentity;
   readonly incarnation: number;
+  /** A random number for each start. */
+  readonly instance?: number;
   /** Stays the same across restarts, and changes when the hub loses its storage. */
   readonly replica: number;
   /** Sequence numbers below this may have been used before the restart. */

@@ -8,6 +8,7 @@ import { MAX_PAGE, pageSize } from "../../../base/page-size.ts";
 import { answered, type Reply, refused } from "../../../base/problem.ts";
 import { type HubId, type Millis, unreachable } from "../../../base/types.ts";
 import { type RecordBody, readStateKey } from "../../../base/wire/catalog.ts";
+import type { Neighbours } from "../../../base/wire/key-values.ts";
 import type { Contribution } from "../../../base/wire/state-records.ts";
 import { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
 import type { Conflict, EventualStatus, EventualValue, StateAnswers, StateRequest } from "../requests.ts";
@@ -78,6 +79,11 @@ export class EventualState {
   read(key: string): EventualValue | undefined {
     const found = this.#table.get(key);
     return found && !found.isDead ? read(key, found.state, this.#options.config.state) : undefined;
+  }
+
+  /** The names may be those of deleted keys. */
+  neighbours(key: string): Neighbours {
+    return this.#table.sorted.neighbours(key);
   }
 
   // ── Callbacks from the record store ────────────────────────────────────────────────────────────────────────────────

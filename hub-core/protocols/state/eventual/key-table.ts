@@ -1,9 +1,10 @@
 /** The eventual keys of this hub, by name and in order. */
+import { SortedKeys } from "../sorted-keys.ts";
 import { EventualKey } from "./eventual-key.ts";
 
 export class KeyTable {
   readonly #keys = new Map<string, EventualKey>();
-  #sorted: readonly string[] | null = null;
+  #sorted: SortedKeys | null = null;
 
   /** Number of keys, including deleted keys whose tombstones have not been collected. */
   get size(): number {
@@ -32,11 +33,15 @@ export class KeyTable {
     if (this.#keys.delete(key)) this.#sorted = null;
   }
 
+  /** The names, including those of deleted keys. */
+  get sorted(): SortedKeys {
+    this.#sorted ??= new SortedKeys([...this.#keys.keys()].sort());
+    return this.#sorted;
+  }
+
   /** Live keys that begin with `prefix` and come after `cursor`, in order. */
   *from(prefix: string, cursor: string | undefined): IterableIterator<EventualKey> {
-    this.#sorted ??= [...this.#keys.keys()].sort();
-    for (const key of this.#sorted) {
-      if (!key.startsWith(prefix) || (cursor !== undefined && key <= cursor)) continue;
+    for (const key of this.sorted.under(prefix, cursor)) {
       const found = this.#keys.get(key);
       if (found && !found.isDead) yield found;
     }

@@ -2,9 +2,9 @@
 import { invariant } from "../../../base/types.ts";
 import { SECRET_PREFIX, type SecretKeys } from "../../../base/wire/key-values.ts";
 import type { TransactionWrite } from "../../../base/wire/log.ts";
+import { SortedKeys } from "../sorted-keys.ts";
 import type { Leases } from "./leases.ts";
 import { MAX_CHANGES } from "./limits.ts";
-import { SortedKeys } from "./sorted-keys.ts";
 import { type StoredKey, storedKey, unshare } from "./stored-key.ts";
 import { type Change, WatchHistory } from "./watch-history.ts";
 import { WatchedPrefixes } from "./watched-prefixes.ts";

@@ -25,6 +25,7 @@ import type {
   LeasePage,
   LeaseRevoked,
   LeaseWithKeys,
+  Neighbours,
   SecretKeys,
 } from "../../../base/wire/key-values.ts";
 import type { OperationOf, TransactionCondition, TransactionWrite } from "../../../base/wire/log.ts";
@@ -298,6 +299,10 @@ export class StrongKeyValues implements KeyValues {
 
   secrets(): SecretKeys {
     return this.#space.secrets();
+  }
+
+  neighbours(key: string): Neighbours {
+    return this.#space.sorted.neighbours(key);
   }
 
   get(key: string): Reply<KeyInGroup> {

@@ -5,7 +5,8 @@ import type { Cluster, Health, HubStatus, ListedHub } from "../../../../client/a
 import type { NamedService } from "../../../../hub-core/base/service-name.ts";
 import { serviceName } from "../../../../hub-core/base/service-name.ts";
 import { call, type Target } from "../../../base/api.ts";
-import { firstOf, wrapped } from "../../table.ts";
+import { counted } from "../../../base/plural.ts";
+import { firstOf, someOf, wrapped } from "../../table.ts";
 import type { TargetOptions } from "../../target.ts";
 import { sickLines } from "../catalog/cluster-text.ts";
 
@@ -115,6 +116,26 @@ export function nearlyFullLines(limits: readonly NearlyFull[]): string[] {
     ? "full, and only smaller namespaces can use its reserve"
     : "nearly full, and refuses registrations at its limit";
   return section(`warning: the catalog is ${state}`, lines);
+}
+
+type StoredCopy = NonNullable<HubStatus["stored_copy"]> & { readonly region: string };
+
+/** One for each region. Edges of 0.5.0 report none. */
+export function storedCopies(statuses: readonly Pick<HubStatus, "region" | "stored_copy">[]): StoredCopy[] {
+  const all = statuses.flatMap(({ region, stored_copy }) => (stored_copy ? { region, ...stored_copy } : []));
+  return [...new Map(all.map((copy) => [copy.region, copy])).values()];
+}
+
+export function storedCopyLines(copies: readonly StoredCopy[]): string[] {
+  const lines = copies.flatMap(({ region, services, flags, left_out_services, left_out_flags }) =>
+    [
+      left_out_services.length > 0 && `services with too many clusters to fit: ${someOf(left_out_services)}`,
+      services && `all but ${counted(services.used, "service")}, because the catalog is too large to store whole`,
+      left_out_flags.length > 0 && `flags whose values are too long: ${someOf(left_out_flags)}`,
+      flags.used >= flags.max && `all but the ${flags.max} most used flags`,
+    ].flatMap((text) => (text ? `${region}: ${text}` : [])),
+  );
+  return section("left out of the edges' stored copy (new isolates lack these while no hub answers)", lines);
 }
 
 interface ExpiringToken {

@@ -36,6 +36,8 @@ import {
   sheddingOf,
   sickClusterLines,
   sickClusters,
+  storedCopies,
+  storedCopyLines,
   tokenLines,
   unservedLines,
 } from "./status-faults.ts";
@@ -85,7 +87,7 @@ export function statusCommand(command: Command): Command {
       const consensus = agreementOf(statuses);
       const here = await call(target, ({ api }) => api.status.$get()).catch(() => null);
       const answered = here?.ok ? [...statuses, here.body] : statuses;
-      const [shedding, full] = [sheddingOf(answered), nearlyFull(answered)];
+      const [shedding, full, stored] = [sheddingOf(answered), nearlyFull(answered), storedCopies(answered)];
       const critical = await criticalClusters(registry, target);
       const [tokens, sick] = await Promise.all([expiringTokens(target), sickClusters(target)]);
       const damaged = state ? await keptDamaged(options.stateDir) : [];
@@ -105,6 +107,7 @@ export function statusCommand(command: Command): Command {
         consensus,
         shedding,
         nearly_full: full,
+        stored_copies: stored,
         critical,
         sick: sick.map(({ cluster_id, region, sick_endpoints }) => ({ cluster_id, region, sick_endpoints })),
         damaged,
@@ -132,6 +135,7 @@ export function statusCommand(command: Command): Command {
           ]),
           ...sheddingLines(shedding),
           ...nearlyFullLines(full),
+          ...storedCopyLines(stored),
           ...placementLines(registry.hubs),
           ...damagedLines(damaged),
           ...unservedLines(unserved),

@@ -60,6 +60,14 @@ const shed = z.object({
   last_at: z.iso.datetime(),
 });
 
+const storedCopy = z.object({
+  written_at: z.iso.datetime(),
+  services: usage.nullable().openapi({ description: "Null if the copy has the whole catalog" }),
+  flags: usage.openapi({ description: "The flags that have a value. Beyond the limit, the least used are left out" }),
+  left_out_services: z.array(z.string()).readonly().openapi({ description: "Services in use that do not fit" }),
+  left_out_flags: z.array(z.string()).readonly().openapi({ description: "Flags in use whose values are too long" }),
+});
+
 export const statusSchema = healthSchema
   .extend({
     config: z.record(z.string(), z.unknown()),
@@ -85,10 +93,14 @@ export const statusSchema = healthSchema
     edge: z.object({ requests: z.int(), oldest_at: z.iso.datetime().nullable() }).openapi({
       description: "Requests in this edge isolate that have no response yet, including this one",
     }),
+    stored_copy: storedCopy.nullable().openapi({
+      description:
+        "The region's copy in KV, from which new isolates answer while no hub does. Null if there is none, or if the token is limited to namespaces",
+    }),
   })
   .openapi("Status");
 
-export type Status = AnswerTo<"status"> & Pick<z.output<typeof statusSchema>, "edge" | "region_memory">;
+export type Status = AnswerTo<"status"> & Pick<z.output<typeof statusSchema>, "edge" | "region_memory" | "stored_copy">;
 
 const getHealth = createRoute({
   operationId: "getHealth",
@@ -141,14 +153,15 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     const { count: requests, oldest } = openRequests;
     const edge = { requests, oldest_at: oldest === null ? null : new Date(oldest).toISOString() };
     // Omit region-wide figures when the request addresses a single hub.
-    const { addressed, hubs } = c.env;
+    const { addressed, hubs, sync, caller } = c.env;
+    const describing = caller.namespaces ? null : sync.copies.status();
     const [region_memory, ofOthers] =
       addressed === null
         ? await Promise.all([regionMemoryAt(hubs), sheddingBeside(reply.value.node_id, hubs)])
         : [null, []];
     // Hubs of earlier releases do not report it.
     const shedding = [...(reply.value.shedding ?? []), ...ofOthers];
-    return c.json({ ...reply.value, shedding, edge, region_memory }, 200);
+    return c.json({ ...reply.value, shedding, edge, region_memory, stored_copy: await describing }, 200);
   });
 
 async function sheddingBeside(hub: HubId, hubs: Hubs): Promise<Status["shedding"]> {

@@ -1,5 +1,5 @@
 /** A bounded history of catalog changes in one isolate, which continues across failovers between hubs. */
-import type { MirrorPosition } from "../../../../hub-core/catalog/mirror/index.ts";
+import { MAX_LEAD, type MirrorPosition } from "../../../../hub-core/catalog/mirror/index.ts";
 import type { CatalogEntry } from "../../../../lib/catalog-events.ts";
 
 export interface Change {
@@ -56,7 +56,7 @@ export class Changes {
   since({ hubId, version }: MirrorPosition): readonly Change[] | null {
     const at = this.#stretches.findLastIndex(({ from }) => from.hubId === hubId && from.version <= version);
     const stretch = this.#stretches[at];
-    if (!stretch) return null;
+    if (!stretch || (hubId === this.standing.hubId && version > this.standing.version + MAX_LEAD)) return null;
     const ends = this.#stretches[at + 1]?.begins ?? this.#end;
     if (ends < this.#forgotten) return null;
     let heard = ends;

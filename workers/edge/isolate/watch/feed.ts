@@ -175,7 +175,9 @@ export class CatalogFeed implements CatalogObserver {
     const differences = this.#mirror && differencesBetween(this.#mirror, mirror);
     // A new history makes the watchers ask for a snapshot, which can say that it is partial.
     const isMisleading = this.mayLackRecords && differences?.some(({ after }) => after === null);
-    if (differences && !isMisleading) this.#changes?.add(differences, mirror.standing);
+    // The history is ordered by version, and a hub with new or rewound storage may have a lower one.
+    const goesBack = mirror.hubId === this.#mirror?.hubId && mirror.version < this.#mirror.version;
+    if (differences && !isMisleading && !goesBack) this.#changes?.add(differences, mirror.standing);
     else this.#changes = new Changes(mirror.standing);
     this.#mirror = mirror;
   }

@@ -1,3 +1,5 @@
+import type { Neighbours } from "../../base/wire/key-values.ts";
+
 /**
  * A sorted index for prefix scans and cursors. Keys are ordered by UTF-16 code unit, which does not depend on the
  * locale.
@@ -36,6 +38,11 @@ export class SortedKeys {
       if (!key.startsWith(prefix)) return;
       yield key;
     }
+  }
+
+  neighbours(key: string): Neighbours {
+    const at = this.#firstFrom(key);
+    return [this.#keys[at - 1] ?? null, this.#keys[this.#keys[at] === key ? at + 1 : at] ?? null];
   }
 
   #firstFrom(key: string): number {

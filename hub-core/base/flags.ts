@@ -1,0 +1,11 @@
+/** What hubs and edges must agree on about flags. */
+
+/** The version of a key that does not exist. */
+export const ABSENT = "absent";
+/** The version of a key whose value is too long for a sync. */
+export const TOO_LONG = "long";
+
+/** The part of a key up to its last slash, which is included. */
+export function folderOf(key: string): string {
+  return key.slice(0, key.lastIndexOf("/") + 1);
+}

@@ -1,0 +1,49 @@
+/**
+ * Decides which of two answers of hubs is the later one, after they have passed through copies (ROUTE-99). The clock of an
+ * isolate or of a hub may be wrong, so each rule consults both, and one of them alone cannot put an answer ahead.
+ */
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import type { Progress } from "../../../hub-core/base/wire/progress.ts";
+
+/** When a hub has given an answer. Passing the answer on does not change this. */
+export interface Stamp {
+  /** The start of the call, by the clock of the isolate that made it. */
+  readonly askedAt: Millis;
+  readonly progress?: Progress | undefined;
+}
+
+/**
+ * A hub that lags notices within this time that it is cut off. If it still counts as current, then the hubs were restored
+ * to an earlier state.
+ */
+export const LAG_MS: DurationMs = 300_000;
+/** The other clock must show this much, because the first one may have stepped. */
+const WITNESSED_MS: DurationMs = 60_000;
+
+/** The time from `held` to `next`, by the clock that shows less. It is negative unless `next` is known not to be older. */
+export function timeBetween(held: Stamp, next: Stamp, now: Millis): DurationMs {
+  const byHubs = byHubsOf(held, next);
+  // A time in the future is from another clock, or from before a step.
+  if (next.askedAt > now) return -Infinity;
+  return held.askedAt > now ? (byHubs ?? -Infinity) : Math.min(next.askedAt - held.askedAt, byHubs ?? Infinity);
+}
+
+/** Whether a hub's own answer wins although it knows less than `held`, because no current hub lags that long. */
+export function outlasts(answer: Stamp, held: Stamp, lagMs: DurationMs = LAG_MS): boolean {
+  const [byIsolates, byHubs] = [answer.askedAt - held.askedAt, byHubsOf(held, answer)];
+  if (answer.progress?.is_current === false) return false;
+  if (byHubs === null) return byIsolates >= lagMs;
+  // The answer is the later one in any case, so a negative time only shows a wrong clock.
+  const times = [Math.abs(byIsolates), Math.abs(byHubs)];
+  return Math.max(...times) >= lagMs && Math.min(...times) >= Math.min(lagMs, WITNESSED_MS);
+}
+
+/** Whether the two are from different federations, for example from before and after a `destroy`. */
+export function isOfOtherLog(a: Progress | undefined, b: Progress | undefined): boolean {
+  return Boolean(a?.log && b?.log && a.log.id !== b.log.id);
+}
+
+function byHubsOf(held: Stamp, next: Stamp): DurationMs | null {
+  const [from, to] = [held.progress?.at, next.progress?.at];
+  return from === undefined || to === undefined ? null : to - from;
+}
