@@ -99,7 +99,8 @@ test("REG-160: stored copies keep the last resort, and are readable without it",
   const { world, plan } = setUp();
   plan(0, 600);
   const { catalog } = world.registry("g");
-  const servesIn = (mirror: Mirror): boolean => mayServeInWindow(mirror.cluster("a")?.record as ClusterRecord);
+  const servesIn = (mirror: Pick<Mirror, "cluster">): boolean =>
+    mayServeInWindow(mirror.cluster("a")?.record as ClusterRecord);
   const exported = toStoredMirror(
     new Mirror(new MirrorSource("g", catalog).since({ standing: null, protocolVersion: NEWEST_VERSION })),
   );
