@@ -1,8 +1,14 @@
-# Deploys three small regions to Cloudflare, verifies them, and removes them again. docs/guides/WRANGLER.md names the
-# secrets that it needs. `npm run deploy:trial` runs the named steps against the stand-in for Cloudflare.
+# Deploys three small regions to Cloudflare, verifies them, and removes them again. It then measures the facts about
+# Cloudflare that MPREG only infers. docs/guides/WRANGLER.md names the secrets that it needs. `npm run deploy:trial` runs
+# the named steps against the stand-in for Cloudflare.
 name: trial
 
-on: workflow_dispatch
+on:
+  workflow_dispatch:
+    inputs:
+      file_url:
+        description: The URL of a public .png or .zip on a server outside Cloudflare. Without it, ranges are not measured.
+        required: false
 
 permissions:
   contents: read
@@ -22,7 +28,7 @@ jobs:
   trial:
     runs-on: ubuntu-24.04
     # More than the steps' own limits together, so that time is left for the removal.
-    timeout-minutes: 60
+    timeout-minutes: 100
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with: { persist-credentials: false }
@@ -76,6 +82,31 @@ jobs:
         timeout-minutes: 10
         working-directory: ${{ runner.temp }}
         run: mpreg destroy --yes || mpreg destroy --yes
+        env:
+          CLOUDFLARE_API_TOKEN: ${{ secrets.CLOUDFLARE_API_TOKEN }}
+          CLOUDFLARE_ACCOUNT_ID: ${{ secrets.CLOUDFLARE_ACCOUNT_ID }}
+
+      # This needs no federation, so it keeps no hub running, and also works after a failed deployment.
+      - name: Measure the facts that MPREG infers
+        id: facts
+        if: ${{ !cancelled() && steps.deploy.outcome != 'skipped' }}
+        timeout-minutes: 35
+        working-directory: ${{ runner.temp }}
+        run: |
+          node "$GITHUB_WORKSPACE/test/deploy/trial/measure.ts" "trial-$GITHUB_RUN_ID-$GITHUB_RUN_ATTEMPT" | tee facts.txt || status=$?
+          sed 's/^/    /' facts.txt | cat <(echo) - >> "$GITHUB_STEP_SUMMARY"
+          exit "${status:-0}"
+        env:
+          CLOUDFLARE_API_TOKEN: ${{ secrets.CLOUDFLARE_API_TOKEN }}
+          CLOUDFLARE_ACCOUNT_ID: ${{ secrets.CLOUDFLARE_ACCOUNT_ID }}
+          TRIAL_FILE_URL: ${{ inputs.file_url }}
+
+      # The previous step removes its Workers, unless it is cancelled or runs out of time.
+      - name: Remove the probes
+        if: always() && steps.facts.outcome != 'skipped'
+        timeout-minutes: 5
+        working-directory: ${{ runner.temp }}
+        run: node "$GITHUB_WORKSPACE/test/deploy/trial/measure.ts" "trial-$GITHUB_RUN_ID-$GITHUB_RUN_ATTEMPT" --remove
         env:
           CLOUDFLARE_API_TOKEN: ${{ secrets.CLOUDFLARE_API_TOKEN }}
           CLOUDFLARE_ACCOUNT_ID: ${{ secrets.CLOUDFLARE_ACCOUNT_ID }}

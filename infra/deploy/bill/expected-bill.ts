@@ -34,7 +34,7 @@ const LINES_PER_HUB_HOUR = 60;
 /** Cron invocations per month (see `crons` in wrangler.toml). Each one calls every hub of the region. */
 const WAKING_CALLS = MONTH_SECONDS / 300;
 /** A sync starts no gossip, so it keeps a hub awake only while it runs. */
-const AWAKE_MS_PER_SYNC = 5;
+export const AWAKE_MS_PER_SYNC = 5;
 /** A cautious assumption: a cluster changes its state every five minutes, which rewrites the stored copy. */
 const SITE_CHANGES = MONTH_SECONDS / 300;
 /** An assumption: the combinations of site, service and cluster that get requests. */

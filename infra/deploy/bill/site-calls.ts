@@ -88,6 +88,6 @@ export function monthlyStarts(requests: number, dataCentres: number): number {
 }
 
 /** The rate in one data centre of something that each isolate does `ms` after its next request. */
-function inEachIsolate(rps: number, ms: DurationMs, isolates = siteIsolates(rps)): number {
+export function inEachIsolate(rps: number, ms: DurationMs, isolates = siteIsolates(rps)): number {
   return isolates / (ms / 1_000 + isolates / rps);
 }

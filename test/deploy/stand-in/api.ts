@@ -5,6 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { type Context, Hono } from "hono";
+import { factsApi, PlatformFacts } from "./facts.ts";
 
 export const TOKEN = "token-of-the-stand-in";
 export const ACCOUNT = { id: "ac".repeat(16), name: "Shop Ltd" };
@@ -71,8 +72,9 @@ export class Cloudflare {
   settings: Record<string, string> = { ssl: "strict", always_use_https: "on" };
   /** Makes the network treat every `resolveOverride` as invalid. */
   ignoresOverrides = false;
-  /** Whether a request reaches a machine that does not know its host yet. The network then answers with a 404 page. */
+  /** Whether a request reaches a machine that does not know its host yet. The network then answers with `unknownPage`. */
   isUnknownAt: (host: string, isFromWorker: boolean) => boolean = () => false;
+  unknownPage = { status: 404, text: "<title>Page not found</title>" };
   records: DnsRecord[] = [];
   domains: { id: string; hostname: string; service: string }[] = [];
   routes: { id: string; pattern: string; script: string }[] = [];
@@ -84,6 +86,7 @@ export class Cloudflare {
   limited: Partial<Record<Permission, "none" | "read">> = {};
   /** Each fails the next call that matches, as in `PUT /accounts/…`. */
   faults: { readonly call: RegExp; readonly status: 400 | 429 | 500 }[] = [];
+  readonly facts = new PlatformFacts();
   readonly unknownCalls: string[] = [];
   readonly calls: Call[] = [];
   onScript: (name: string) => Promise<void> = async () => undefined;
@@ -177,6 +180,7 @@ export function apiOf(state: Cloudflare): Hono {
       zones.map((zone) => ({ ...ZONE, ...zone })),
     );
   });
+  api.route("/", factsApi(state));
   api.route("/zones/:zone", zoneApi(state));
   api.route("/accounts/:account", accountApi(state));
   api.route("/accounts/:account/workers", scriptApi(state));
@@ -413,7 +417,6 @@ function scriptApi(state: Cloudflare): Hono {
     return { services: { incoming, pages_function: state.boundByPages.includes(target) } };
   });
   on("GET", "/tails/by-consumer/:name", () => []);
-  api.get("/durable_objects/namespaces", () => ok([]));
   on("GET", "/services/:name", (script, _c, name) => ({
     default_environment: { environment: "production", script: listed([name, script]) },
   }));

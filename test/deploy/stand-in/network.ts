@@ -1,11 +1,22 @@
 /** Runs the scripts that were uploaded to the stand-in, and routes requests to them and to the test's servers. */
 import { once } from "node:events";
-import { createServer, type IncomingMessage, request } from "node:http";
+import { createServer, type IncomingMessage, request, type Server } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
-import { convertV4MiniflareOptions, fetch, Headers, Miniflare, Request, type RequestInit, Response } from "miniflare";
+import {
+  convertV4MiniflareOptions,
+  fetch,
+  Headers,
+  Miniflare,
+  Request,
+  type RequestInit,
+  Response,
+  type V4WorkerOptions,
+} from "miniflare";
+import { listen } from "../../../infra/base/runtime/listen.ts";
 import type { Binding, Cloudflare, Script } from "./api.ts";
+import { fileServer, ISOLATE_POOL, isEligible, isolateAt, METER, wrapperOf } from "./facts.ts";
 
 /** Names the script for which a request through a service binding is meant. */
 const BOUND = "x-stand-in-service";
@@ -17,6 +28,7 @@ const VISITOR_ADDRESS = "203.0.113.9";
 const WORKER_ADDRESS = "2a06:98c0:3600::103";
 const RELAY = "export default { fetch: (request, env) => env.TARGET.fetch(request) };";
 const relayOf = (script: string, { name }: Binding): string => `${script}-${name}`;
+const isolateOf = (script: string, index: number): string => `${script}-isolate-${index}`;
 const ignore = (): void => undefined;
 
 export class Network {
@@ -28,7 +40,9 @@ export class Network {
   readonly #server = createServer();
   /** The names for which the user's resolver remembers "no such name". */
   readonly #unknown = new Set<string>();
+  #files: Server | undefined;
   #turn = 0;
+  #boundTurn = 0;
 
   constructor(state: Cloudflare, directory: string) {
     this.#state = state;
@@ -41,7 +55,8 @@ export class Network {
     this.#server.on("request", (incoming, outgoing) => {
       const refusal = incoming.headers[HOST] ? null : this.#statusFromOutside(incoming);
       if (refusal) return void outgoing.writeHead(refusal).end();
-      if (this.#isUnknown(incoming)) return void outgoing.writeHead(404).end("<title>Page not found</title>");
+      if (this.#isUnknown(incoming))
+        return void outgoing.writeHead(state.unknownPage.status).end(state.unknownPage.text);
       const next = this.#nextHop(incoming);
       if (!next) return void outgoing.writeHead(530).end();
       const { method, url: path } = incoming;
@@ -59,7 +74,9 @@ export class Network {
     });
     this.#server.on("upgrade", (incoming, socket) => {
       if (this.#isUnknown(incoming))
-        return void socket.on("error", ignore).end("HTTP/1.1 404 \r\ncontent-length: 0\r\n\r\n");
+        return void socket
+          .on("error", ignore)
+          .end(`HTTP/1.1 ${state.unknownPage.status} \r\ncontent-length: 0\r\n\r\n`);
       const next = this.#nextHop(incoming);
       if (!next) return void socket.on("error", ignore).end("HTTP/1.1 530 \r\ncontent-length: 0\r\n\r\n");
       // Miniflare offers compression on behalf of a script, which then refuses the answer.
@@ -79,7 +96,15 @@ export class Network {
     return (this.#server.address() as AddressInfo).port;
   }
 
+  /** Starts a server outside Cloudflare that has a small file at every path, and returns its URL. */
+  async serveFiles(headers: Record<string, string> = {}): Promise<string> {
+    this.#files = fileServer(headers);
+    this.servers.set("files.test", await listen(this.#files, 0));
+    return "https://files.test";
+  }
+
   async close(): Promise<void> {
+    this.#files?.close().closeAllConnections();
     await Promise.all([...this.#running.values()].map(({ runtime }) => runtime.dispose()));
     this.#server.close().closeAllConnections();
   }
@@ -111,7 +136,12 @@ export class Network {
       "x-forwarded-for": [headers["x-forwarded-for"] ?? [], address].flat().join(","),
     };
     const inRuntime = script && { host: "localhost", "mf-original-url": `https://${host}${url}` };
-    return { port, headers: { ...headers, host, ...added, ...inRuntime } };
+    const { facts } = this.#state;
+    const isolate = headers[BOUND] &&
+      facts.scripts.test(String(script)) && {
+        "mf-route-override": isolateOf(String(script), isolateAt(this.#boundTurn++, facts)),
+      };
+    return { port, headers: { ...headers, host, ...added, ...inRuntime, ...isolate } };
   }
 
   /** Without a Worker, a request goes to any of the host's records. Unlike Cloudflare, this tries no second one. */
@@ -164,6 +194,17 @@ export class Network {
     });
   }
 
+  /** Stores nothing. It only reports the cache's status, and asks for the whole file if the request is eligible. */
+  async #sendPastCache(request: Request): Promise<Response> {
+    const { url, headers, cf } = request;
+    const level = (cf as { cacheLevel?: unknown } | undefined)?.cacheLevel;
+    const isCached = isEligible(url, headers.has("pragma"), level, this.#state.facts);
+    const answer = await this.#send(isCached ? new Request(url) : request);
+    const marked = new Response(answer.body, answer);
+    marked.headers.set("cf-cache-status", isCached ? "MISS" : "DYNAMIC");
+    return marked;
+  }
+
   async #restart(name: string): Promise<void> {
     const before = this.#running.get(name);
     this.#running.delete(name);
@@ -196,46 +237,74 @@ export class Network {
       Object.fromEntries(
         script.bindings.filter(({ type }) => types.test(type)).map((each) => [each.name, value(each)]),
       );
+    const worker: V4WorkerOptions = {
+      name,
+      modulesRoot: this.#directory,
+      modules: script.modules
+        .filter(({ type }) => !type.includes("source-map"))
+        .map(({ name, type, text }) => ({
+          type: type.includes("javascript") ? "ESModule" : "Text",
+          path: join(this.#directory, name),
+          contents: text,
+        })),
+      compatibilityDate: script.compatibility_date,
+      compatibilityFlags: script.compatibility_flags,
+      bindings: bound(/_text$/, ({ text = "" }) => text),
+      durableObjects: bound(/^durable_object/, ({ class_name = "" }) => ({
+        className: class_name,
+        useSQLite: true,
+      })),
+      kvNamespaces: bound(/^kv_/, ({ namespace_id = "" }) => namespace_id),
+      serviceBindings: {
+        ...bound(/^assets$/, () => () => new Response(null, { status: 404 })),
+        ...bound(/^service$/, (binding) => (request: Request) => {
+          if (binding.entrypoint) request.headers.set("mf-route-override", relayOf(name, binding));
+          return this.#send(request, binding.service);
+        }),
+      },
+      ratelimits: bound(/^ratelimit$/, ({ namespace_id = "", simple = { limit: 0, period: 10 } }) => ({
+        namespace_id,
+        simple,
+      })),
+      // A script's only way out.
+      outboundService: (request) => this.#send(request, undefined, this.#originOf(request, script)),
+    };
+    const workers = this.#state.facts.scripts.test(name) ? this.#followingFacts(worker, name, script) : [worker];
     return convertV4MiniflareOptions({
-      workers: [
-        {
-          name,
-          modulesRoot: this.#directory,
-          modules: script.modules
-            .filter(({ type }) => !type.includes("source-map"))
-            .map(({ name, type, text }) => ({
-              type: type.includes("javascript") ? "ESModule" : "Text",
-              path: join(this.#directory, name),
-              contents: text,
-            })),
-          compatibilityDate: script.compatibility_date,
-          compatibilityFlags: script.compatibility_flags,
-          bindings: bound(/_text$/, ({ text = "" }) => text),
-          durableObjects: bound(/^durable_object/, ({ class_name = "" }) => ({
-            className: class_name,
-            useSQLite: true,
-          })),
-          kvNamespaces: bound(/^kv_/, ({ namespace_id = "" }) => namespace_id),
-          serviceBindings: {
-            ...bound(/^assets$/, () => () => new Response(null, { status: 404 })),
-            ...bound(/^service$/, (binding) => (request: Request) => {
-              if (binding.entrypoint) request.headers.set("mf-route-override", relayOf(name, binding));
-              return this.#send(request, binding.service);
-            }),
-          },
-          ratelimits: bound(/^ratelimit$/, ({ namespace_id = "", simple = { limit: 0, period: 10 } }) => ({
-            namespace_id,
-            simple,
-          })),
-          // A script's only way out.
-          outboundService: (request) => this.#send(request, undefined, this.#originOf(request, script)),
-        },
-        ...this.#relaysTo(name),
-      ],
+      workers: [...workers, ...this.#relaysTo(name)],
       resourcePersistencePath: join(this.#directory, name),
       host: "127.0.0.1",
       cf: false,
       handleStructuredLogs: ignore,
     });
+  }
+
+  /** Returns the script inside a wrapper, and the further isolates that serve its bindings. */
+  #followingFacts(worker: V4WorkerOptions, name: string, { bindings, modules }: Script): V4WorkerOptions[] {
+    const { facts } = this.#state;
+    const services = bindings.flatMap((binding) => (binding.service ? binding.name : []));
+    const classes = bindings.flatMap(({ class_name }) => class_name ?? []);
+    const contents = wrapperOf(modules[0]?.name ?? "", services, classes, facts);
+    const meter = ({ url }: Request): Response => {
+      const [, object = "", method = ""] = new URL(url).pathname.split("/");
+      facts.objectCalls.push({ script: name, object, method, at: facts.now });
+      return new Response();
+    };
+    const wrapped = {
+      ...worker,
+      modules: [
+        { type: "ESModule", path: join(this.#directory, "wrapper.mjs"), contents },
+        ...(worker.modules as object[]),
+      ],
+      serviceBindings: { ...worker.serviceBindings, [METER]: meter },
+      outboundService: (request: Request) => this.#sendPastCache(request),
+    } as V4WorkerOptions;
+    // A class of objects belongs to one Worker of a runtime.
+    const isolates = Array.from({ length: classes.length > 0 ? 0 : ISOLATE_POOL }, (_, index) => ({
+      ...wrapped,
+      name: isolateOf(name, index),
+      cacheAPI: facts.hasCacheBehindBinding,
+    }));
+    return [wrapped, ...isolates];
   }
 }
