@@ -6,9 +6,13 @@
  * read. That is no step. Only two readings can show one: the first of a request, which has no timer yet, and a reading
  * that is below an earlier one of the same request.
  */
+
 import type { DurationMs, Millis } from "../hub-core/base/types.ts";
+import { JITTER_MS } from "../hub-core/services/active/lease.ts";
 
 export class IsolateClock {
+  /** How often it has gone back. A part that reads it rarely cannot see every step in its own readings. */
+  steps = 0;
   readonly #read: () => Millis;
   #latest: Millis = Number.NEGATIVE_INFINITY;
 
@@ -18,7 +22,7 @@ export class IsolateClock {
 
   /** Call this before the request sets a timer. */
   beginRequest(): void {
-    this.#latest = this.#read();
+    this.#set(this.#read());
   }
 
   now(): Millis {
@@ -36,8 +40,13 @@ export class IsolateClock {
     let previous = this.#read();
     return () => {
       const reading = this.#read();
-      if (reading < previous) this.#latest = reading;
+      if (reading < previous) this.#set(reading);
       previous = reading;
     };
+  }
+
+  #set(reading: Millis): void {
+    if (reading < this.#latest - JITTER_MS) this.steps += 1;
+    this.#latest = reading;
   }
 }

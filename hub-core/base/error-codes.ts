@@ -1103,7 +1103,7 @@ export const ERROR_CODES = {
   use_http: {
     status: [421],
     retry: "safe",
-    cause: "Sessions do not carry this path, or the request needs another edge.",
+    cause: "Sessions do not carry this path, or the request needs another edge or the lease of an active cluster.",
     remedy: "Repeat it over HTTP with the same idempotency key.",
     see: "reference/SESSION-PROTOCOL.md#errors-and-limits",
   },

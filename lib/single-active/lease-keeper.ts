@@ -21,8 +21,11 @@ export interface ValidLease extends Lease {
 
 /** One request's access to the lease of its service. Workers cannot share connections between requests. */
 export interface LeaseSource extends ServiceName {
-  /** `turn` selects the hub or region, and may exceed their number. 0 is the nearest. Rejects if there is no answer. */
-  ask(turn: number): Promise<Leases>;
+  /**
+   * `turn` selects the hub or region, and may exceed their number. 0 is the nearest. The leases will be counted from
+   * `askedAt`. Rejects if there is no answer.
+   */
+  ask(turn: number, askedAt: Millis): Promise<Leases>;
   /** Lets a call go on after the response. */
   keep(work: Promise<unknown>): void;
 }
@@ -54,6 +57,7 @@ export class LeaseKeeper {
   #announcedAt: Millis = Number.NEGATIVE_INFINITY;
   #renewMs: DurationMs = RETRY_MS;
   #turn = 0;
+  #steps = 0;
 
   constructor(clock: IsolateClock) {
     this.clock = clock;
@@ -65,11 +69,11 @@ export class LeaseKeeper {
 
   /** The remaining time of all leases, for another keeper. */
   get all(): Leases {
-    return { leases: this.#holder.all(this.clock.now()), renew_ms: this.#renewMs };
+    return { leases: this.#holder.all(this.#now()), renew_ms: this.#renewMs };
   }
 
   of({ namespace, service }: ServiceName): Lease | undefined {
-    return this.#holder.of(namespace, service, this.clock.now());
+    return this.#holder.of(namespace, service, this.#now());
   }
 
   /** Returns null if the active cluster is unknown. It polls, because a promise of a cancelled request never settles. */
@@ -85,7 +89,7 @@ export class LeaseKeeper {
       const lease = this.of(source);
       const isValid = lease !== undefined && lease.valid_ms > (lease.is_changing ? DRAIN_MS : CLOSE_EARLY_MS);
       if (isValid || lease?.is_changing) this.#doubtedSince.delete(key);
-      else if (!this.#doubtedSince.has(key)) this.#doubtedSince.set(key, this.clock.now());
+      else if (!this.#doubtedSince.has(key)) this.#doubtedSince.set(key, this.#now());
       if (isValid) return { ...lease, keeper: this } as ValidLease;
       if (this.#hasGivenUp(source)) return null;
       const pauseMs = delayOf(POLLS, polls);
@@ -97,7 +101,7 @@ export class LeaseKeeper {
 
   /** Starts a call if one is due, and returns it. Calls overlap, so that a silent source delays no other. */
   renew(source: LeaseSource): Promise<void> | null {
-    const now = this.clock.now();
+    const now = this.#now();
     // The clock may have been set back.
     const sinceMs = Math.abs(now - this.#askedAt);
     const isShort = this.#isShort(source);
@@ -112,19 +116,27 @@ export class LeaseKeeper {
   }
 
   async #ask(source: LeaseSource, turn: number): Promise<void> {
-    const ticket = this.#holder.ticket(this.clock.now());
-    const answer = await source.ask(turn).catch(() => null);
+    const now = this.#now();
+    const ticket = this.#holder.ticket(now);
+    const answer = await source.ask(turn, now).catch(() => null);
     const wasShort = this.#isShort(source);
     // A failure also makes the holder forget an expired lease, and the change that it announced.
-    this.#holder.take(answer?.leases ?? [], ticket, this.clock.now());
+    this.#holder.take(answer?.leases ?? [], ticket, this.#now());
     this.#renewMs = answer?.renew_ms ?? this.#renewMs;
     const isAnnounced = answer?.leases.some((one) => one.is_changing && serviceKey(one) === serviceKey(source));
     if (isAnnounced ? !this.#isFollowingChange : wasShort && !this.#isShort(source)) this.#turn = turn;
-    if (isAnnounced) this.#announcedAt = this.clock.now();
+    if (isAnnounced) this.#announcedAt = this.#now();
+  }
+
+  /** Other requests may have seen a step back that leaves the clock above this keeper's last reading. */
+  #now(): Millis {
+    if (this.#steps !== this.clock.steps) this.#holder.endAll();
+    this.#steps = this.clock.steps;
+    return this.clock.now();
   }
 
   get #isFollowingChange(): boolean {
-    return Math.abs(this.clock.now() - this.#announcedAt) < SILENT_MS;
+    return Math.abs(this.#now() - this.#announcedAt) < SILENT_MS;
   }
 
   #isShort(name: ServiceName): boolean {
@@ -133,6 +145,6 @@ export class LeaseKeeper {
 
   #hasGivenUp(name: ServiceName): boolean {
     const since = this.#doubtedSince.get(serviceKey(name));
-    return since !== undefined && this.clock.now() - since >= DOUBT_MS;
+    return since !== undefined && this.#now() - since >= DOUBT_MS;
   }
 }

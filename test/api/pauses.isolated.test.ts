@@ -144,6 +144,18 @@ test.each(STEPS)(
   },
 );
 
+test("ACTIVE-11: a step back revives no lease, even if only requests without a lease have seen the later time", async () => {
+  const site = new Process();
+  await site.visit();
+  site.hubsDo(refuses);
+  await site.pass(LEASE_MS + 5_000);
+  await site.visit("https://other.example/");
+  site.step(-20_000);
+  site.calls.length = 0;
+  expect(await site.read()).toBe(DOWN);
+  expect(site.calls).not.toContain("a");
+});
+
 /** One keeper with a lease, and a request with an open connection. The hubs then fall silent. */
 async function connected() {
   const process = new Process();
@@ -209,3 +221,17 @@ test.each([true, false])(
     expect((await waiting)?.cluster_id).toBe(areUp ? "b" : undefined);
   },
 );
+
+test("ACTIVE-12: a request that began before a step back names its own time, so that hubs deduct nothing", async () => {
+  const { process, clock, keeper, source } = await connected();
+  clock.now();
+  process.step(-2 * LEASE_MS);
+  const aheadMs: number[] = [];
+  const ask: LeaseSource["ask"] = async (_, askedAt) => {
+    aheadMs.push(askedAt - Date.now());
+    return process.region.leases();
+  };
+  const waiting = asRequest(() => keeper.wait({ ...source, ask }));
+  for (let turn = 0; turn < 10; turn++) await process.pass(10);
+  expect([(await waiting)?.cluster_id, aheadMs]).toEqual(["a", [0]]);
+});

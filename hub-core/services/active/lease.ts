@@ -78,6 +78,11 @@ export class LeaseHolder {
     return Array.from(this.#held.values(), (held) => remainderOf(held, time));
   }
 
+  /** Ends all leases and tickets. */
+  endAll(): void {
+    this.#offsetMs += MAX_LEASE_MS;
+  }
+
   /** A time that never goes back. When the clock does, an unknown time has passed, so all leases and tickets end. */
   #time(now: Millis): Millis {
     if (now < this.#latest - JITTER_MS) {

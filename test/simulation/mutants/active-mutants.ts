@@ -66,7 +66,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   {
     name: "notices no step of the clock when a request begins",
     file: "lib/isolate-clock.ts",
-    find: "this.#latest = this.#read();",
+    find: "this.#set(this.#read());",
     replace: "",
     scenario: struck("none"),
     withinSeeds: 6,
@@ -74,7 +74,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   {
     name: "notices no step of the clock while only a connection is open",
     file: "lib/isolate-clock.ts",
-    find: "if (reading < previous) this.#latest = reading;",
+    find: "if (reading < previous) this.#set(reading);",
     replace: "",
     scenario: struck("none"),
     withinSeeds: 6,

@@ -85,4 +85,20 @@ export const UNIT_MUTANTS: readonly UnitMutant[] = [
     tests: PAUSES,
     rule: "ACTIVE-11",
   },
+  {
+    name: "keeps its leases after a step that only other requests have seen",
+    file: "lib/single-active/lease-keeper.ts",
+    find: "if (this.#steps !== this.clock.steps) this.#holder.endAll();",
+    replace: "",
+    tests: PAUSES,
+    rule: "ACTIVE-11",
+  },
+  {
+    name: "passes a lease on by the clock of a session",
+    file: "workers/edge/handlers/routing/route/decision.ts",
+    find: "if (session) return session.useHttp();",
+    replace: "",
+    tests: "workers/edge/handlers/sessions/api.test.ts",
+    rule: "ACTIVE-12",
+  },
 ];

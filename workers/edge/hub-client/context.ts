@@ -55,8 +55,8 @@ export interface HubAccess {
 /** The ways in which a session reaches hubs differently from an edge. */
 export interface SessionAccess {
   readonly pace: Pace;
-  /** Replaces forwarding to another edge. */
-  refuseForwarding(): Refusal;
+  /** Gives the request up, so that the client repeats it over HTTP. */
+  useHttp(): Refusal;
   /** Asks the session's hub at once. Returns null if the request has to go through the usual failover from the start. */
   askOwnHub<K extends RequestKind>(group: GroupId, request: RequestOf<K>, caller: Caller): Promise<Asked<K>> | null;
 }

@@ -74,7 +74,7 @@ export async function handOn(
   options: ForwardOptions = {},
 ): Promise<Response | Refusal> {
   const { session, deployment, hubs, handover } = c.env;
-  if (session) return session.refuseForwarding();
+  if (session) return session.useHttp();
   const to = redirects > MAX_REDIRECTS ? null : await locateHub(hub, deployment, hubs);
   if (!to) return unsettled(hub);
   const { method, url, body } = options.instead ?? (await ownRequest(c));

@@ -1,6 +1,6 @@
 /** Where an edge gets the leases of `single_active` services. Only members of the group global have them. */
 import type { Deployment } from "../../../durable-objects/deployment/index.ts";
-import { DEFAULT_NAMESPACE, type HubId } from "../../../hub-core/base/types.ts";
+import { DEFAULT_NAMESPACE, type HubId, type Millis } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
 import type { Leases, ServiceName } from "../../../hub-core/services/active/lease.ts";
@@ -36,15 +36,15 @@ export class EdgeLeases implements ServiceLeases {
 
   /** Asks this edge's hubs, and other regions if those have no lease. */
   source(name: ServiceName): LeaseSource {
-    return this.#sourceOf(name, async (turn) => {
+    return this.#sourceOf(name, async (turn, askedAt) => {
       const { deployment, peerKeys } = this.#edge;
       const { hubs } = this.#client;
       const here = hostedMembers(GLOBAL_GROUP, deployment);
-      if (turn < here.length) return this.#askAt(here, turn);
+      if (turn < here.length) return this.#askAt(here, turn, askedAt);
       const all = [...here];
       for await (const hub of membersElsewhere(deployment, hubs)) all.push(hub);
       const at = turn % all.length;
-      if (at < here.length) return this.#askAt(here, at);
+      if (at < here.length) return this.#askAt(here, at, askedAt);
       const to = await locateHub(all[at] as HubId, deployment, hubs);
       if (!to) throw new Error("the hub has no known address");
       return fetchLeases(to.url, name, { peerKeys, userAgent: USER_AGENT });
@@ -53,18 +53,19 @@ export class EdgeLeases implements ServiceLeases {
 
   /** For answering a peer. Two edges without a lease would otherwise ask each other for ever. */
   ownSource(name: ServiceName): LeaseSource {
-    return this.#sourceOf(name, (turn) => this.#askAt(hostedMembers(GLOBAL_GROUP, this.#edge.deployment), turn));
+    return this.#sourceOf(name, (turn, askedAt) =>
+      this.#askAt(hostedMembers(GLOBAL_GROUP, this.#edge.deployment), turn, askedAt),
+    );
   }
 
   #sourceOf({ namespace, service }: ServiceName, ask: LeaseSource["ask"]): LeaseSource {
     return { namespace, service, ask, keep: (work) => this.#client.keep(work) };
   }
 
-  async #askAt(members: readonly HubId[], turn: number): Promise<Leases> {
+  async #askAt(members: readonly HubId[], turn: number, askedAt: Millis): Promise<Leases> {
     const hub = members[turn % members.length];
     if (hub === undefined) throw new Error("this edge hosts no member of the group global");
-    const request = { kind: "active-leases", askedAt: this.keeper.clock.now() } as const;
-    const { reply } = await this.#client.hubs.askAt(hub, request, LEASE_CALL_MS);
+    const { reply } = await this.#client.hubs.askAt(hub, { kind: "active-leases", askedAt }, LEASE_CALL_MS);
     if (!reply.ok) throw new Error(reply.problem.detail);
     return reply.value;
   }

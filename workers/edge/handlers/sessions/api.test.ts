@@ -5,9 +5,11 @@ import { SharedOutput } from "../../../../durable-objects/sessions/output-window
 import { Session } from "../../../../durable-objects/sessions/session.ts";
 import { answered, refused } from "../../../../hub-core/base/problem.ts";
 import { Metrics } from "../../../../hub-core/base/telemetry/metrics.ts";
+import { noActiveCluster } from "../../../../hub-core/catalog/routing/index.ts";
 import { SESSION_ROUTES } from "../../../../lib/session-protocol.ts";
 import { signed } from "../../../../test/api/edge-in-process.ts";
 import { describedRoutes } from "../../app.test-helper.ts";
+import { ServiceState } from "../../services/state.ts";
 import { sessionApi } from "./api.ts";
 import { SESSION_OPERATIONS } from "./operations.ts";
 
@@ -25,7 +27,11 @@ hubs:
 } as unknown as Env;
 
 async function apiOf(ask: SessionHost["ask"]): Promise<ReturnType<SessionApi>> {
-  return sessionApi({ env, hubId: "hub", metrics: new Metrics(), ask, answerBytes: () => 0 })({
+  const host = { env, hubId: "hub", metrics: new Metrics(), ask, answerBytes: () => 0 };
+  return sessionApi(
+    host,
+    (...isolate) => new ServiceState(...isolate),
+  )({
     origin: "https://edge.example",
     headers: { authorization: `Bearer ${await signed({ roles: ["operator"] })}` },
     network: { latitude: 39, longitude: -77, source: "query" },
@@ -78,4 +84,17 @@ test.each(["plain", "with%20space"])("a timed-out write of %s reports the key th
   const problem = JSON.parse(JSON.parse(send.mock.lastCall?.[0])[0].body);
   expect(problem).toMatchObject({ status: 504, idempotency_key: expect.any(String) });
   expect(ask.mock.lastCall?.[1]).toMatchObject({ idempotencyKey: problem.idempotency_key });
+});
+
+test("ACTIVE-12: a session passes on no lease, and sends such a route to HTTP", async () => {
+  const lease = { namespace: "default", service: "orders", cluster_id: "old", epoch: 1, valid_ms: 30_000 };
+  const { serve } = await apiOf(async (_, asked) => {
+    if (asked.kind !== "route") return answered({ leases: [lease], renew_ms: 1_000 });
+    const { service, active } = asked.question;
+    return service === "orders" && !active ? noActiveCluster(service) : answered({ chosen: {}, selection: {} });
+  });
+  const route = (service: string): Promise<unknown> =>
+    serve({ method: "GET", path: `/api/route?service=${service}` }, null, () => null, { since: 0, deadline: Infinity });
+  expect(await route("web")).toMatchObject({ status: 200 });
+  expect(await route("orders")).toMatchObject({ status: 421 });
 });

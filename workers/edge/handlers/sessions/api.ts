@@ -40,7 +40,7 @@ import { askedOf, FROM_CLIENT } from "../../hub-client/index.ts";
 import type { StateOf } from "../../isolate/feature-state.ts";
 import { openRequests } from "../../isolate/open-requests.ts";
 import type { ROUTES } from "./operations.ts";
-import { OTHER_REGION, type SessionClient, type SessionHub, SessionScope, sessionHubOf } from "./scope.ts";
+import { NEEDS_HTTP, type SessionClient, type SessionHub, SessionScope, sessionHubOf } from "./scope.ts";
 
 const OTHER_ROUTE: Problem = {
   status: USE_HTTP,
@@ -100,7 +100,7 @@ async function serve(
   respond(c, { method, route: route?.path ?? "none", status: response.status, startedAt }, response.headers);
   if (!scope.isAbandoned) return response;
   if (typeof response.body !== "string") await response.body.cancel();
-  return refuse(OTHER_REGION.problem);
+  return refuse(NEEDS_HTTP.problem);
 }
 
 interface Received {
@@ -175,7 +175,7 @@ type Draft = Served & { readonly headers: Record<string, string> };
 
 function responseOf(result: Reply | Response, headers: Record<string, string>): Draft {
   // Only another edge returns a `Response`, and a session forwards nothing.
-  if (result instanceof Response) return refuse(OTHER_REGION.problem);
+  if (result instanceof Response) return refuse(NEEDS_HTTP.problem);
   if (!result.ok) return refuse(result.problem, headers);
   if (result.value instanceof TextStream)
     return { status: result.status, headers: { "content-type": result.value.type }, body: result.value.source };

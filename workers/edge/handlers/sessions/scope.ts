@@ -26,13 +26,13 @@ import { CatalogFeeds } from "../../isolate/watch/feeds.ts";
 import { SharedPolls } from "../../isolate/watch/shared-polls.ts";
 
 /**
- * The reply that makes the client repeat a request for another region over HTTP. Forwarding it would use up the few
+ * The reply that makes the client repeat a request over HTTP. Forwarding one to another region would use up the few
  * connections that the hub has for peers and health checks.
  */
-export const OTHER_REGION = refused(
+export const NEEDS_HTTP = refused(
   USE_HTTP,
   "use_http",
-  "This request needs a hub behind another edge. Send it over HTTP, with the same Idempotency-Key.",
+  "This request needs another edge or the lease of an active cluster. Send it over HTTP, with the same Idempotency-Key.",
 );
 
 const OF_ONE_KEY: readonly RequestKind[] = ["state-get", "state-put", "state-delete"];
@@ -108,9 +108,9 @@ export class SessionScope implements RequestScope, SessionAccess {
     });
   };
 
-  refuseForwarding(): Refusal {
+  useHttp(): Refusal {
     this.isAbandoned = true;
-    return OTHER_REGION;
+    return NEEDS_HTTP;
   }
 
   /**
@@ -125,6 +125,6 @@ export class SessionScope implements RequestScope, SessionAccess {
   }
 
   #ask(hub: HubId, question: Question, wait?: Wait): Promise<Reply> {
-    return this.isAbandoned ? Promise.resolve(OTHER_REGION) : this.#hub.host.ask(hub, question, wait);
+    return this.isAbandoned ? Promise.resolve(NEEDS_HTTP) : this.#hub.host.ask(hub, question, wait);
   }
 }

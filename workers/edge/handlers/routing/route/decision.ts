@@ -25,11 +25,13 @@ export function decisionOf(c: ContextWith<RoutingAccess>, question: RouteQuestio
   c.env.decisionId = question.decisionId;
   const outside = outsideNamespaces(question, c.env.caller.namespaces ?? null);
   if (outside) return outside;
-  return andThen(decide(c, question), (reply) =>
-    needsLease(reply) && c.env.feature
-      ? leasedDecision(c.env.feature.leases(c.env.client), question, (leased) => decide(c, leased))
-      : reply,
-  );
+  return andThen(decide(c, question), (reply) => {
+    const { feature, session } = c.env;
+    if (!needsLease(reply) || !feature) return reply;
+    // A session has the clock of its hub, whose timers hide both a pause and a step (ACTIVE-12).
+    if (session) return session.useHttp();
+    return leasedDecision(feature.leases(c.env.client), question, (leased) => decide(c, leased));
+  });
 }
 
 function needsLease(reply: ReplyTo<"route">): boolean {
