@@ -220,6 +220,7 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   unleash(theatre, plan, options.minutes * 60_000);
   const trouble = options.minutes * 60_000;
   if (options.nodes) replaceDisks(theatre, trouble);
+  singleActive?.aim(theatre, plan);
   operator?.begin(theatre);
   outages?.begin(theatre, options.outages ?? []);
   dns?.begin();

@@ -36,7 +36,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
     file: "hub-core/services/active/timing.ts",
     find: "Math.min(now - this.#lookedAt, this.#leaseMs / 40)",
     replace: "now - this.#lookedAt",
-    scenario: struck("clock-jump"),
+    scenario: struck("clock-jump", 60),
     withinSeeds: 8,
   },
   {

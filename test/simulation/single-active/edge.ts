@@ -160,7 +160,9 @@ export function atHubs(world: World, hubs: World["hubs"], random: Random): Sourc
     // The edge that passes the question to a hub runs on the same clock.
     const askedAt = world.hubNow(hub);
     const pass = (reply: Reply): void => void (reply.ok && answered((reply.value as Leases).leases));
-    if (hub.machine && hub.frozenUntil > world.clock.now && random.below(2) === 0) {
+    const isFirstAfterPause = hub.machine && hub.frozenUntil > world.clock.now && random.below(2) === 0;
+    // A timer holds a clock back, but never ahead. A clock that was set back before the last step is read as it is.
+    if (isFirstAfterPause && askedAt >= hub.lastStepAt) {
       // The question will come before the hub's overdue timers, so the hub answers by the time of its last step.
       const reply = (hub.machine as Hub).features.view.active.leases.answer(hub.lastStepAt, askedAt);
       world.clock.at(hub.frozenUntil, () => pass(reply));

@@ -12,6 +12,9 @@ import type { Lease } from "../../../hub-core/services/active/lease.ts";
 import type { Declaration } from "../../../hub-core/services/declaration/declaration.ts";
 import type { Post, PostOutcome } from "../../../hub-core/services/notifications/index.ts";
 import { Violation } from "../failure.ts";
+import type { Theatre } from "../faults/fault.ts";
+import type { FaultPlan } from "../faults/plan.ts";
+import { clockJump } from "../faults/processes.ts";
 import type { SimHub } from "../sim-hub.ts";
 import { converse } from "../workload/conversation.ts";
 import type { World } from "../world.ts";
@@ -38,6 +41,8 @@ export class SingleActive {
   readonly #promoted = new Map<number, ClusterId>();
   /** The request or promotion with the highest epoch so far. */
   #latest = { epoch: 0, cluster: "", event: "" };
+  /** Strikes while the leader waits for the leases to end. */
+  #strikeInWait: (() => void) | null = null;
   #isResting = false;
   #applyAt = 0;
   #applied: Declaration | null = null;
@@ -89,6 +94,14 @@ export class SingleActive {
     });
   }
 
+  /** A clock can jump only a few times in a run, and jumps at random times would seldom meet a change. */
+  aim(theatre: Theatre, { faults }: FaultPlan): void {
+    if (!faults.includes(clockJump)) return;
+    this.#strikeInWait = () => {
+      for (const _ of this.#members) clockJump.strike(theatre);
+    };
+  }
+
   rest(): void {
     this.#isResting = true;
     this.#failing.clear();
@@ -132,7 +145,10 @@ export class SingleActive {
   #operate(): void {
     const clusterId = this.#random.pick(CLUSTERS) as ClusterId;
     const asked = { clusterId, force: false, skipPromotion: false, idempotencyKey: `promote ${this.#world.elapsed}` };
-    this.#ask({ kind: "active-promote", ...SERVICE, ...asked }, () => this.#world.marks.reach("single-active:promote"));
+    this.#ask({ kind: "active-promote", ...SERVICE, ...asked }, () => {
+      this.#world.marks.reach("single-active:promote");
+      if (!this.#isResting) this.#strikeInWait?.();
+    });
   }
 
   #apply(wanted: Declaration): string | null {
