@@ -41,7 +41,7 @@ import { RequestBatcher, type SessionApi, type SessionHost, SessionSockets } fro
 import { FreeSpace, Store } from "./storage/index.ts";
 import { type After, HubTimers, ownTimer, SharedTimer } from "./timers/index.ts";
 import { UsedTickets, withoutTickets } from "./used-tickets.ts";
-import { type Arrival, type CallTimes, SenderClocks, timesOf, type Wait } from "./waits.ts";
+import { type Arrival, type CallTimes, checkDelay, SenderClocks, timesOf, type Wait, withDelay } from "./waits.ts";
 
 /** Agent sockets allowed per cluster slot, for an agent, its replacement and the clusters in the hub's reserves. */
 const AGENTS_PER_CLUSTER = 3;
@@ -200,7 +200,8 @@ export class HubProcess {
 
   /** Returns one reply per request, in request order. */
   ask(questions: readonly Question[], times?: CallTimes): Promise<Reply[]> {
-    return this.#askEach(questions, times ? this.#senders.arrived(times, Date.now()) : AT_ONCE, (_at, reply) => reply);
+    const arrival = times ? this.#senders.arrived(times, Date.now()) : AT_ONCE;
+    return this.#askEach(questions, arrival, (_at, reply) => withDelay(reply, arrival));
   }
 
   /** `replied` gets each reply at once. Only its result is kept while a long poll of the same batch waits. */
@@ -296,8 +297,13 @@ export class HubProcess {
     const sibling = hubObject(this.#o.env.HUB, this.#o.deployment.region, hub) as unknown as {
       ask(question: RpcMessage<Question>, depth: number, times: CallTimes): Promise<RpcMessage<Reply>>;
     };
-    const reply = this.calls.run("stub", null, (depth) => sibling.ask(sent(question), depth, timesOf([wait])));
-    return received(await this.#awake.during(reply));
+    let times = timesOf([wait]);
+    const reply = this.calls.run("stub", null, (depth) => {
+      // The call may have waited for its turn.
+      times = timesOf([wait]);
+      return sibling.ask(sent(question), depth, times);
+    });
+    return this.#awake.during(reply).then((answer) => checkDelay(times, received(answer)));
   }
 
   #openLinks(accept: AcceptSocket, now: Millis): PeerLinks {

@@ -1,5 +1,6 @@
-import { expect, test } from "vitest";
-import { SenderClocks } from "./waits.ts";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { overloaded } from "../hub-core/base/load/priorities.ts";
+import { checkDelay, SenderClocks, timesOf, withDelay } from "./waits.ts";
 
 const call = (sender: string, sentAt: number) => ({
   sender,
@@ -21,4 +22,24 @@ test("LOAD-4: a call whose sender's clock is ahead keeps its full time, and does
   const clocks = new SenderClocks();
   expect(clocks.arrived(call("a", 101_500), 100_000).waits).toEqual([{ since: 100_000, deadline: 103_000 }]);
   expect(clocks.arrived(call("a", 100_010), 100_010).delayMs).toBe(0);
+});
+
+test.each([
+  { cause: "a step of a clock", stepMs: 150_000, queuedMs: 0, nextDelayMs: 0 },
+  { cause: "a real backlog", stepMs: 0, queuedMs: 5_000, nextDelayMs: 4_900 },
+])("LOAD-4: after a refusal for $cause, the next call is $nextDelayMs ms late", ({ stepMs, queuedMs, nextDelayMs }) => {
+  vi.useFakeTimers({ now: 1_000_000 });
+  onTestFinished(() => void vi.useRealTimers());
+  const clocks = new SenderClocks();
+  const refusal = overloaded("hub", "urgent");
+  const delayOfCall = () => {
+    const times = timesOf([]);
+    vi.advanceTimersByTime(queuedMs);
+    const arrival = clocks.arrived(times, Date.now() + stepMs);
+    expect(checkDelay(times, withDelay(refusal, arrival))).toEqual(refusal);
+    return arrival.delayMs;
+  };
+  clocks.arrived(timesOf([]), Date.now());
+  expect(delayOfCall()).toBeGreaterThan(4_000);
+  expect(delayOfCall()).toBe(nextDelayMs);
 });

@@ -1,6 +1,8 @@
 /** Estimates how long a call has waited in the platform's queue, and when its caller gives up. The caller's clock may differ. */
 
 import { BoundedMap } from "../hub-core/base/bounded-map.ts";
+import { isShed } from "../hub-core/base/load/priorities.ts";
+import type { Reply } from "../hub-core/base/problem.ts";
 import type { DurationMs, Millis } from "../hub-core/base/types.ts";
 
 export interface Wait {
@@ -23,6 +25,24 @@ export function timesOf(waits: CallTimes["waits"]): CallTimes {
   // The platform allows no randomness while a module loads.
   isolate ??= crypto.randomUUID().slice(0, 8);
   return { sender: isolate, sentAt: Date.now(), waits };
+}
+
+type TimedReply = Reply & { readonly delayMs?: DurationMs };
+
+/** Tells the sender of a refused request how late the hub took it to be. */
+export function withDelay(reply: Reply, { delayMs }: Arrival): TimedReply {
+  return delayMs > 0 && isShed(reply) ? { ...reply, delayMs } : reply;
+}
+
+/**
+ * A delay that is longer than the whole call shows that one of the two clocks has stepped. The hub would refuse this isolate
+ * for a hundred times the step, so the isolate takes a new name.
+ */
+export function checkDelay({ sender, sentAt }: CallTimes, reply: TimedReply): Reply {
+  if (reply.delayMs === undefined) return reply;
+  const { delayMs, ...refusal } = reply;
+  if (sender === isolate && delayMs > Date.now() - sentAt) isolate = undefined;
+  return refusal;
 }
 
 export interface Arrival {

@@ -302,10 +302,11 @@ export class Platform {
 
   #connect(address: string | SocketAddress): object {
     const server = this.servers.get(typeof address === "string" ? address.replace(/:\d+$/, "") : address.hostname);
-    if (!server?.isListening && !server?.isSilent) throw new Error("Connection refused");
-    const opened = server.isSilent
+    const opened = server?.isSilent
       ? lostCall(SILENCE_MS)
-      : this.#scheduler.call(this.#wayTo(server), server, () => ({}));
+      : server?.isListening
+        ? this.#scheduler.call(this.#wayTo(server), server, () => ({}))
+        : Promise.reject(new Error("Connection refused"));
     opened.catch(() => undefined);
     return { opened, closed: opened, close: async () => undefined };
   }

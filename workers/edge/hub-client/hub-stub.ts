@@ -2,7 +2,7 @@
 
 import { type Deployment, type Env, hubObject } from "../../../durable-objects/deployment/index.ts";
 import { type RpcMessage, received, sent } from "../../../durable-objects/rpc-message.ts";
-import { type CallTimes, timesOf, type Wait } from "../../../durable-objects/waits.ts";
+import { type CallTimes, checkDelay, timesOf, type Wait } from "../../../durable-objects/waits.ts";
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { Counts } from "../../../hub-core/base/telemetry/metrics.ts";
 import type { HubId, HubIdentity } from "../../../hub-core/base/types.ts";
@@ -34,9 +34,15 @@ export function namespaceStubs(namespace: Env["HUB"], region: Deployment["region
     // Created on use, because a session replaces `ask`, and deriving an object's id is expensive.
     const object = (): HubObjectStub => hubObject(namespace, region, hub) as unknown as HubObjectStub;
     return {
-      ask: async (question, wait) => received(await object().ask(sent(question), undefined, timesOf([wait]))),
-      askAll: async (questions, waits = []) =>
-        (await object().askAll(questions.map(sent), undefined, timesOf(waits))).map(received<Reply>),
+      async ask(question, wait) {
+        const times = timesOf([wait]);
+        return checkDelay(times, received(await object().ask(sent(question), undefined, times)));
+      },
+      async askAll(questions, waits = []) {
+        const times = timesOf(waits);
+        const replies = await object().askAll(questions.map(sent), undefined, times);
+        return replies.map((reply) => checkDelay(times, received(reply)));
+      },
       gather: (counts) => object().gather(counts),
       introduce: (hubs) => object().introduce(hubs),
       fetch: (request) => object().fetch(request),
