@@ -1,10 +1,11 @@
 /** Judges every answer of a history by the model, and names the promise that it breaks. */
-import type { Flood, History, Reading } from "./history.ts";
+import { type Flood, type History, isSameItem, type Reading } from "./history.ts";
 import {
   deployedAt,
   dueFromStoredCopy,
   dueWhileHubsAnswer,
   faultsDuring,
+  mayChangeSides,
   outageDuring,
   periodsThatLookRecent,
   type Version,
@@ -54,7 +55,7 @@ export function check(history: History): Violation[] {
     for (const reading of readings)
       violations.push(...judge(history, reading, versions, startOf.get(reading.isolate) as number));
     for (const own of Map.groupBy(readings, ({ isolate }) => isolate).values())
-      violations.push(...stepsBack(own, versions));
+      violations.push(...stepsBack(history, own, versions));
   }
   for (const visit of Map.groupBy(history.readings, ({ visit }) => visit).values())
     if (visit[0]?.start === startOf.get(visit[0]?.isolate ?? "")) violations.push(...roundTrips(history, visit));
@@ -100,12 +101,12 @@ function ruleOf(history: History, reading: Reading, { until, endedBy }: Version)
 }
 
 /** A rewind is a later change, although it brings an earlier value. So following it is no step back. */
-function stepsBack(readings: readonly Reading[], versions: readonly Version[]): Violation[] {
+function stepsBack(history: History, readings: readonly Reading[], versions: readonly Version[]): Violation[] {
   const violations: Violation[] = [];
   /** The answers that have raised the oldest version which the isolate can have. */
   let steps: { readonly reading: Reading; readonly index: number }[] = [];
   for (const reading of readings) {
-    if (!versions.some((version) => explains(version, reading))) continue;
+    if (!versions.some((version) => explains(version, reading)) || mayChangeSides(history, reading)) continue;
     const last = steps.findLast((step) => step.reading.end < reading.start);
     const index = versions.findIndex((version, at) => at >= (last?.index ?? 0) && explains(version, reading));
     if (last && index < 0) {
@@ -116,10 +117,16 @@ function stepsBack(readings: readonly Reading[], versions: readonly Version[]): 
   return violations;
 }
 
-/** The first visit of an isolate waits once for all flags of a folder. */
+/** The first visit of an isolate waits once for all unknown flags of a folder. Before that, it may renew an old copy. */
 function roundTrips(history: History, visit: readonly Reading[]): Violation[] {
+  const mayBeInCopy = (it: Reading): boolean =>
+    history.readings.some((other) => isSameItem(other, it) && other.region === it.region && other.end < it.start);
   const waited = visit.filter(
-    (it) => it.kind === "flag" && it.hasWaitedForHub && faultsDuring(history, it).length === 0,
+    (it, at) =>
+      it.kind === "flag" &&
+      it.hasWaitedForHub &&
+      faultsDuring(history, it).length === 0 &&
+      (at > 0 || !mayBeInCopy(it)),
   );
   const folders = Map.groupBy(waited, ({ name }) => name.slice(0, name.lastIndexOf("/")));
   return [...folders.values()].flatMap(([earlier, reading]) =>

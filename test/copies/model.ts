@@ -43,7 +43,8 @@ export function versionsOf({ changes }: History, item: Item): Version[] {
 /** The time from which edges must follow the hubs again. */
 export function recoveredAt({ greatestAgeMs }: History, { kind, settled }: HubFault, item: Pick<Item, "kind">): number {
   const catalogMs = greatestAgeMs[item.kind === "site" ? "site" : "route"];
-  if (kind === "rewind") return settled + REWIND_MS;
+  // An edge keeps a revocation for the whole five minutes, so the age of its list comes on top.
+  if (kind === "rewind") return settled + REWIND_MS + (item.kind === "token" ? greatestAgeMs.token : 0);
   return settled + (kind === "all hubs out" ? Math.max(catalogMs, AFTER_OUTAGE_MS) : catalogMs);
 }
 
@@ -63,6 +64,17 @@ export function dueWhileHubsAnswer(history: History, reading: Reading): number {
   });
   const due = Math.min(reading.start - ageMs, ...bounds);
   return due === -Infinity ? due : Math.max(due, deployedAt(history, reading.start));
+}
+
+/**
+ * Both sides of a partition accept changes of clusters, and an edge leaves the minority for the majority (DEPLOYMENT.md).
+ * So it can lose a change that not all hubs have yet.
+ */
+export function mayChangeSides(history: History, reading: Reading): boolean {
+  const isCutOff = faultsDuring(history, reading).some(({ kind }) => kind === "region cut off");
+  const isSpreading = (change: Change): boolean =>
+    isSameItem(change, reading) && change.value === reading.value && change.reached > reading.end;
+  return isCutOff && reading.kind === "route" && history.changes.some(isSpreading);
 }
 
 /** Returns the first instant of the federation that runs at a time. */

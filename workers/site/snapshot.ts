@@ -4,7 +4,7 @@ import type { Millis } from "../../hub-core/base/types.ts";
 import { completeSlice, keepLastResorts } from "../../hub-core/catalog/mirror/index.ts";
 import type { FeedAnswer, SiteRules } from "../../hub-core/services/store/feed.ts";
 import { siteFreshnessMs } from "../../hub-core/services/traffic/feed-pace.ts";
-import { isOfOtherLog, LAG_MS, outlasts } from "../base/following/order.ts";
+import { isOfOtherLog, outlasts, VALUES_LAG_MS } from "../base/following/order.ts";
 import type { Timing } from "../base/following/pace.ts";
 import type { SiteEnv } from "./env.ts";
 
@@ -35,7 +35,7 @@ export function completed(answer: FeedAnswer, held: Snapshot | null): Snapshot {
  */
 export function isBehind({ rules, progress, asked_at: askedAt = 0 }: Snapshot, held: Snapshot): boolean {
   if (rules === held.rules || !hasNewer(held.rules, rules) || hasNewer(rules, held.rules)) return false;
-  const lagMs = isOfOtherLog(progress, held.progress) ? maxCatalogAgeMs(0) : LAG_MS;
+  const lagMs = isOfOtherLog(progress, held.progress) ? maxCatalogAgeMs(0) : VALUES_LAG_MS;
   return !progress || !outlasts({ askedAt, progress }, { askedAt: held.asked_at ?? 0, progress: held.progress }, lagMs);
 }
 

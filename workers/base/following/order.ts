@@ -17,6 +17,8 @@ export interface Stamp {
  * to an earlier state.
  */
 export const LAG_MS: DurationMs = 300_000;
+/** Flags and the rules of sites may be 45 s old. With that age, they follow rewound hubs within `LAG_MS`. */
+export const VALUES_LAG_MS: DurationMs = LAG_MS - 45_000;
 /** The other clock must show this much, because the first one may have stepped. */
 const WITNESSED_MS: DurationMs = 60_000;
 

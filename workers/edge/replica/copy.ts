@@ -1,7 +1,7 @@
 /** The form in which a replica is shared and stored. Later builds must still read it, and 0.5.0 after a rollback. */
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { Progress } from "../../../hub-core/base/wire/progress.ts";
-import { Mirror, toUnitedMirror } from "../../../hub-core/catalog/mirror/index.ts";
+import { Mirror, type MirrorAnswer, toUnitedMirror } from "../../../hub-core/catalog/mirror/index.ts";
 import type { Stamp } from "../../base/following/order.ts";
 import type { Flag } from "./held-flags.ts";
 import type { Origin } from "./held-revocations.ts";
@@ -76,7 +76,7 @@ export function redated(copy: Copy): Copy {
 }
 
 export function mirrorOf({ answer }: Copy): Mirror {
-  return new Mirror(fromJson(answer).catalog as NonNullable<ReturnType<typeof fromJson>["catalog"]>);
+  return new Mirror(fromJson(answer).catalog as MirrorAnswer);
 }
 
 /** Returns the later copy with the services that only the earlier one has. It is as old as the earlier one. */

@@ -80,8 +80,8 @@ export class HeldFlags {
     this.#place({ ...flag, ...afterRead(flag, now) });
   }
 
-  /** Returns whether a sync between `since` and `now` has answered for the key. If not, the next one names it. */
-  isKnown(key: string, since: Millis, now: Millis): boolean {
+  /** Makes the next sync name the key. Returns true instead if one between `since` and `now` has answered for it. */
+  need(key: string, since: Millis, now: Millis): boolean {
     const flag = this.get(key) ?? { ...unasked(key), usedAt: now };
     if (flag.askedAt >= since && (flag.askedAt <= now || this.hasPlace(key))) return true;
     const near = this.#surroundings.lookUp(key, since, now);

@@ -88,9 +88,15 @@ export class HeldRevocations {
     };
   }
 
-  /** Whether an earlier answer provably had later global keys. With `lagMs`, a hub's own answer may outlast that one. */
-  isAheadOf(next: Stamp, lagMs?: DurationMs): boolean {
-    return (this.#leadOf(next) ?? 0) < 0 && (lagMs === undefined || !this.#isOutlastedBy(next, lagMs));
+  /** Whether an earlier answer provably had later global keys, and a hub's own answer has not outlasted it by `lagMs`. */
+  isAheadOf(next: Stamp, lagMs: DurationMs): boolean {
+    return (this.#leadOf(next) ?? 0) < 0 && !this.#isOutlastedBy(next, lagMs);
+  }
+
+  /** A copy may be of any age, so both clocks must show that its answer is the later one. */
+  isAheadOfCopy(next: Stamp, lagMs: DurationMs): boolean {
+    const isMuchLater = this.#origin !== null && timeBetween(this.#origin, next, Date.now()) >= lagMs;
+    return this.isAheadOf(next, isMuchLater ? lagMs : Infinity);
   }
 
   /** Answers can arrive in any order. One without a list confirms the list that the isolate had when it asked. */

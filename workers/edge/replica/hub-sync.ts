@@ -194,9 +194,8 @@ export class HubSync {
     flags.noteRead(key, now);
     const deadline = now + FLAG_PATIENCE_MS;
     const since = now - Math.min(this.#policy.maxAgeMs, MAX_FLAG_AGE_MS);
-    const isMissing = (): boolean => !flags.isKnown(key, since, Date.now()) && !contact.isInOutage(Date.now());
-    // The sync that begins below names the key only after this.
-    isMissing();
+    const isMissing = (): boolean => !flags.need(key, since, Date.now()) && !contact.isInOutage(Date.now());
+    flags.need(key, since, now);
     const waits = [this.#refresh(client, null, true), this.#lease.renew(client)];
     if (waits.some(Boolean)) await within(deadline - Date.now(), Promise.all(waits));
     // A sync that began earlier lacks the key.
@@ -262,9 +261,9 @@ export class HubSync {
     return !this.#contact.hasHeard && this.isOutdated(Date.now());
   }
 
-  /** Describes the hub that has last confirmed the global keys which this isolate has. */
+  /** Describes the hub that has last confirmed the rules which this isolate has. */
   get progress(): Progress | undefined {
-    return this.#replica.revoked.origin?.progress;
+    return this.#replica.rulesProgress;
   }
 
   /** Whether the mirror is that of another region's hub. */

@@ -5,11 +5,11 @@ import type { Progress } from "../../../hub-core/base/wire/progress.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { MAX_LEAD, toStoredMirror } from "../../../hub-core/catalog/mirror/index.ts";
 import { digestOf, essenceOf } from "../../base/following/essence.ts";
-import { isOfOtherLog, LAG_MS, type Stamp, timeBetween } from "../../base/following/order.ts";
+import { isOfOtherLog, type Stamp, timeBetween, VALUES_LAG_MS } from "../../base/following/order.ts";
 import { type Copy, inPast, originOf, stampOf, united, withFlagTimes } from "./copy.ts";
 import { FollowedCatalog } from "./followed-catalog.ts";
 import { type Held, HeldCatalog } from "./held-catalog.ts";
-import { HeldFlags, MAX_FLAG_AGE_MS, withoutValue } from "./held-flags.ts";
+import { HeldFlags, withoutValue } from "./held-flags.ts";
 import { HeldRevocations } from "./held-revocations.ts";
 import { fromJson, type SyncAnswer, toJson } from "./json-answer.ts";
 import type { SyncPart, Wanted } from "./reports.ts";
@@ -28,6 +28,8 @@ export class Replica {
   readonly feature: SyncPart | null;
   /** The fingerprint of the revocations in `revoked`. */
   fingerprint: number | undefined;
+  /** Describes the hub that has last confirmed what `feature` has. */
+  rulesProgress: Progress | undefined;
   readonly #routing: HeldCatalog;
   /** Describes the hub that has last confirmed the catalog. */
   #progress: Progress | undefined;
@@ -62,8 +64,7 @@ export class Replica {
       wanted: { mirror: withCatalog ? mirror.request : null, revokedDigest: list.revokedDigest, ...flags.wanted },
       apply: (answer) => {
         const stamp = { askedAt, progress: answer.progress };
-        // With the age that a flag may have, its value follows restored hubs within `LAG_MS`.
-        const isBehind = this.revoked.isAheadOf(stamp, LAG_MS - MAX_FLAG_AGE_MS);
+        const isBehind = this.revoked.isAheadOf(stamp, VALUES_LAG_MS);
         this.#enterLog(stamp);
         list.apply(answer);
         flags.apply(answer, isBehind);
@@ -88,7 +89,10 @@ export class Replica {
     apply: (catalog: NonNullable<SyncAnswer["catalog"]>) => boolean,
   ): boolean {
     const { catalog } = answer;
-    if (!isBehind || !this.held) this.feature?.receive(answer);
+    if (!isBehind || !this.held) {
+      this.feature?.receive(answer);
+      this.rulesProgress = answer.progress;
+    }
     this.fingerprint = catalog?.revocations;
     if (!catalog) return true;
     if (!apply(catalog)) return false;
@@ -102,7 +106,8 @@ export class Replica {
     const [stamp, origin, own, now] = [stampOf(copy), originOf(copy), this.revoked.origin, Date.now()];
     if (!this.#logged || timeBetween(this.stamp, stamp, now) > 0) this.#enterLog(stamp);
     const isAhead = (copy.answer.progress?.log?.revision ?? 0) > (own?.progress?.log?.revision ?? Infinity);
-    const isLater = !own || (!this.revoked.isAheadOf(origin) && (isAhead || timeBetween(own, origin, now) >= 0));
+    const isBehind = this.revoked.isAheadOfCopy(origin, VALUES_LAG_MS);
+    const isLater = !own || (!isBehind && (isAhead || timeBetween(own, origin, now) >= 0));
     const flags = isOfOtherLog(this.#logged, stamp.progress) ? copy.flags.map(withoutValue) : copy.flags;
     this.flags.take(
       flags.map((flag) => withFlagTimes(flag, (at) => inPast(at, now))),
@@ -118,7 +123,7 @@ export class Replica {
   take(copy: Copy, isLastResort = false): boolean {
     const { catalog, held } = this;
     const { only, protocol_version } = copy.answer.catalog;
-    const isBehind = this.revoked.isAheadOf(originOf(copy));
+    const isBehind = this.revoked.isAheadOfCopy(originOf(copy), VALUES_LAG_MS);
     const isLater = !held || timeBetween(this.stamp, stampOf(copy), Date.now()) > 0;
     const isOfOtherFederation = isOfOtherLog(this.#logged, stampOf(copy).progress);
     this.takeKeys(copy);
