@@ -57,6 +57,26 @@ test("a site follows a lower version that keep-log has published again", async (
   expect(await world.read()).toContain("Back soon");
 });
 
+test.each([
+  { hubs: "were rewound", id: 1, isCurrent: true, seconds: [255, 300] },
+  { hubs: "were set up again", id: 2, isCurrent: true, seconds: [0, 20] },
+  { hubs: "are cut off", id: 1, isCurrent: false, seconds: [400, 400] },
+])("ROUTE-99: how long a site keeps its rules if hubs with older ones $hubs", async ({ id, isCurrent, seconds }) => {
+  const world = worldWith(SITE);
+  const { region } = world;
+  const earlier = region.rules;
+  region.apply([{ ...SITE, pass: "secret" }], [{ name: "web" }]);
+  region.log = { id: 1, revision: 9 };
+  expect(await world.read()).toContain("Back soon");
+  Object.assign(region, { rules: earlier, log: { id, revision: 3 }, isCurrent });
+  const answer = region.answer.bind(region);
+  region.answer = (request) => ({ ...answer({ ...request, rules_digest: null }), rules_digest: "earlier" });
+  let kept = 0;
+  for (; kept < 400 && (await world.read()).includes("Back soon"); kept += 5) await world.pass(5_000);
+  expect(kept).toBeGreaterThanOrEqual(seconds[0] as number);
+  expect(kept).toBeLessThanOrEqual(seconds[1] as number);
+});
+
 test("SITE-32: neither an older Worker nor a region that lags opens the site", async () => {
   const world = worldWith({ ...SITE, pass: "secret" }, APEX);
   const { rules } = world.region;

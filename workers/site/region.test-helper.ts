@@ -38,6 +38,9 @@ export class TestRegion {
   rules: readonly SiteRules[] = [];
   splits: Splits = {};
   missingHubs: string[] | undefined;
+  /** The hub's replica of the global keys. Without it, the feed is that of 0.5.0. */
+  log: { id: number; revision: number } | undefined;
+  isCurrent = true;
   pace: Pick<FeedAnswer, "wait_ms" | "freshness_ms"> = { wait_ms: 0 };
   /** The active cluster of all `single_active` services. Leases are renewed until `endsAt`, which announces a change. */
   active: { cluster_id: string; epoch: number; endsAt?: number; is_planned?: boolean } | null = null;
@@ -97,6 +100,7 @@ export class TestRegion {
       rules: rules_digest === this.#digest ? undefined : this.rules,
       splits: this.splits,
       missing_hubs: this.missingHubs,
+      progress: this.log && { is_current: this.isCurrent, log: this.log, at: Date.now() },
       usual_times: [],
       ...this.judge?.health.findings(Date.now()),
       proxy: { max_attempts: 3, retry_budget: 0.1, private_endpoints: true },

@@ -25,6 +25,8 @@ const WITNESSED_MS: DurationMs = 60_000;
 /** The time from `held` to `next`, by the clock that shows less. It is negative unless `next` is known not to be older. */
 export function timeBetween(held: Stamp, next: Stamp, now: Millis): DurationMs {
   const byHubs = byHubsOf(held, next);
+  // A higher revision bears the hubs' clock out.
+  if (byHubs !== null && byHubs > 0 && (leadOf(held.progress, next.progress) ?? 0) > 0) return byHubs;
   // A time in the future is from another clock, or from before a step.
   if (next.askedAt > now) return -Infinity;
   return held.askedAt > now ? (byHubs ?? -Infinity) : Math.min(next.askedAt - held.askedAt, byHubs ?? Infinity);
@@ -43,6 +45,11 @@ export function outlasts(answer: Stamp, held: Stamp, lagMs: DurationMs = LAG_MS)
 /** Whether the two are from different federations, for example from before and after a `destroy`. */
 export function isOfOtherLog(a: Progress | undefined, b: Progress | undefined): boolean {
   return Boolean(a?.log && b?.log && a.log.id !== b.log.id);
+}
+
+/** The revisions by which `next` is ahead. Null for local hubs, older hubs and different logs. */
+export function leadOf(held: Progress | undefined, next: Progress | undefined): number | null {
+  return next?.log && held?.log?.id === next.log.id ? next.log.revision - held.log.revision : null;
 }
 
 function byHubsOf(held: Stamp, next: Stamp): DurationMs | null {

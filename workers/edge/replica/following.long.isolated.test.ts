@@ -4,7 +4,7 @@ import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { EMPTY } from "../../../hub-core/hub/hub-world.test-helper.ts";
 import { scheduled } from "../serve.ts";
 import { MAX_FLAGS } from "./flag-places.ts";
-import { Planet, REGIONS } from "./planet.test-helper.ts";
+import { named, type Planet, register, setFlag, start, stopAll } from "./planet.test-helper.ts";
 import { useVirtualTime } from "./region.test-helper.ts";
 
 useVirtualTime();
@@ -19,30 +19,9 @@ const WAYS = [ROUTE, "/proxy/web/", "/dns-query?name=web.service.mpreg&type=SRV"
 const SLICE = { protocol_version: NEWEST_VERSION, services: ["web"], places: [], digests: [] };
 const REVOKE_BOB = ["/admin/revocations", { body: { token_id: "bob" } }] as const;
 
-function register(planet: Planet, clusterId: string, name = "web"): Promise<void> {
-  const cluster = { clusterId, endpoints: [{ url: `https://${clusterId}.example` }], services: [{ name }] };
-  return planet.tell({ kind: "cluster-register", cluster, assigned: true });
-}
-
 async function replaceCluster(planet: Planet): Promise<void> {
   await register(planet, "later");
   await planet.tell({ kind: "cluster-drain", clusterId: "early" } as never);
-}
-
-const setFlag = (planet: Planet, value: string, key = "closed") =>
-  planet.tell({ kind: "state-put", group: "global", key, value });
-const named = ({ text }: { text: string }) => ["early", "later"].filter((id) => text.includes(`${id}.example`));
-
-async function start(settings: object): Promise<Planet> {
-  const planet = new Planet(settings);
-  await register(planet, "early");
-  await setFlag(planet, "no");
-  await planet.pass(2_000);
-  return planet;
-}
-
-function stopAll(planet: Planet, how: "fail" | "hang"): void {
-  for (const region of REGIONS) planet.outages.set(region, how);
 }
 
 describe.each([

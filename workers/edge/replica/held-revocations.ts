@@ -2,7 +2,7 @@
 import { REVOCATION_LEASE_MS } from "../../../hub-core/base/time/edge-pace.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import { type AnswerTo, type Caller, Revocations } from "../../../hub-core/hub/index.ts";
-import { LAG_MS, outlasts, type Stamp, timeBetween } from "../../base/following/order.ts";
+import { LAG_MS, leadOf, outlasts, type Stamp, timeBetween } from "../../base/following/order.ts";
 
 /**
  * - `valid`, `revoked`: the edge may answer alone.
@@ -145,10 +145,8 @@ export class HeldRevocations {
       this.#list = { keys: all, revocations: Revocations.from(all) };
   }
 
-  /** The revisions by which the answer is ahead. Null for local hubs, older hubs and different logs. */
   #leadOf({ progress }: Pick<Stamp, "progress">): number | null {
-    const [next, held] = [progress?.log, this.#origin?.progress?.log];
-    return next && held?.id === next.id ? next.revision - held.revision : null;
+    return leadOf(this.#origin?.progress, progress);
   }
 
   #isOutlastedBy(answer: Stamp, lagMs?: DurationMs): boolean {

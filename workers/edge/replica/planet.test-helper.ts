@@ -132,6 +132,27 @@ export class Planet {
   }
 }
 
+export function register(planet: Planet, clusterId: string, name = "web"): Promise<void> {
+  const cluster = { clusterId, endpoints: [{ url: `https://${clusterId}.example` }], services: [{ name }] };
+  return planet.tell({ kind: "cluster-register", cluster, assigned: true });
+}
+
+export const setFlag = (planet: Planet, value: string, key = "closed") =>
+  planet.tell({ kind: "state-put", group: "global", key, value });
+export const named = ({ text }: { text: string }) => ["early", "later"].filter((id) => text.includes(`${id}.example`));
+
+export async function start(settings: object): Promise<Planet> {
+  const planet = new Planet(settings);
+  await register(planet, "early");
+  await setFlag(planet, "no");
+  await planet.pass(2_000);
+  return planet;
+}
+
+export function stopAll(planet: Planet, how: "fail" | "hang"): void {
+  for (const region of REGIONS) planet.outages.set(region, how);
+}
+
 async function readUpTo({ body }: Response, end: string): Promise<string> {
   let text = "";
   for await (const chunk of body ?? []) {

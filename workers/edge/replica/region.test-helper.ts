@@ -24,6 +24,8 @@ export class Region {
   intercept: (hub: string, question: Question) => Reply | null = () => null;
   /** The way from an edge to a hub and back. */
   network: (deliver: () => Promise<Reply>, hub: string, question: Question) => Promise<Reply> = (deliver) => deliver();
+  /** How far the clock of the edges is ahead of that of the hubs. */
+  clockErrorMs = 0;
   #asked = 0;
   readonly #writes: { readonly hub: string; readonly effect: Parameters<typeof storedAfter>[0][number] }[] = [];
 
@@ -72,19 +74,39 @@ export class Region {
   }
 
   #catchUp(): void {
-    this.world.run(Math.max(0, Date.now() - this.world.now));
+    this.world.run(Math.max(0, Date.now() - this.clockErrorMs - this.world.now));
     const steps = this.world.trace.splice(0);
     for (const { hub, effects } of steps)
       for (const effect of effects) if (effect.kind === "persist") this.#writes.push({ hub, effect });
   }
 
   /** Kills all hubs in `stopped` at once, and starts those in `started` from their storage. */
-  restart(stopped: readonly string[], started: readonly string[]): void {
+  restart(stopped: readonly string[], started: readonly string[], seed?: number): void {
     this.#catchUp();
     for (const id of stopped) this.world.kill(id);
     this.world.run(500);
     for (const id of started)
-      this.world.boot(id, storedAfter(this.#writes.flatMap(({ hub, effect }) => (hub === id ? effect : []))));
+      this.world.boot(id, storedAfter(this.#writes.flatMap(({ hub, effect }) => (hub === id ? effect : []))), seed);
+  }
+
+  /** Returns a function that restarts all hubs from what they have stored so far. */
+  checkpoint(): () => void {
+    this.#catchUp();
+    const { length } = this.#writes;
+    return () => this.#restartFrom(length);
+  }
+
+  /** Replaces all hubs with empty ones. */
+  redeploy(): void {
+    this.#restartFrom(0);
+  }
+
+  #restartFrom(writes: number): void {
+    const all = [...this.world.hubs.keys()];
+    this.restart(all, []);
+    this.#catchUp();
+    this.#writes.length = writes;
+    this.restart([], all, this.#asked);
   }
 
   register(clusterId: string): void {

@@ -5,7 +5,7 @@ import type { Progress } from "../../../hub-core/base/wire/progress.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { MAX_LEAD, toStoredMirror } from "../../../hub-core/catalog/mirror/index.ts";
 import { digestOf, essenceOf } from "../../base/following/essence.ts";
-import { isOfOtherLog, type Stamp, timeBetween, VALUES_LAG_MS } from "../../base/following/order.ts";
+import { isOfOtherLog, leadOf, type Stamp, timeBetween, VALUES_LAG_MS } from "../../base/following/order.ts";
 import { type Copy, inPast, originOf, stampOf, united, withFlagTimes } from "./copy.ts";
 import { FollowedCatalog } from "./followed-catalog.ts";
 import { type Held, HeldCatalog } from "./held-catalog.ts";
@@ -105,12 +105,14 @@ export class Replica {
   takeKeys(copy: Copy): void {
     const [stamp, origin, own, now] = [stampOf(copy), originOf(copy), this.revoked.origin, Date.now()];
     if (!this.#logged || timeBetween(this.stamp, stamp, now) > 0) this.#enterLog(stamp);
-    const isAhead = (copy.answer.progress?.log?.revision ?? 0) > (own?.progress?.log?.revision ?? Infinity);
-    const isBehind = this.revoked.isAheadOfCopy(origin, VALUES_LAG_MS);
-    const isLater = !own || (!isBehind && (isAhead || timeBetween(own, origin, now) >= 0));
+    const isAhead = (leadOf(own?.progress, origin.progress) ?? 0) > 0;
+    const follows = own !== null && timeBetween(own, origin, now) >= 0;
+    const isLater = !own || (!this.revoked.isAheadOfCopy(origin, VALUES_LAG_MS) && (isAhead || follows));
+    // What a later answer has confirmed is not older than this isolate's own answer, whatever its clock has said.
+    const earliest = (at: Millis): Millis => (follows && at >= origin.askedAt ? inPast(own.askedAt, now) : 0);
     const flags = isOfOtherLog(this.#logged, stamp.progress) ? copy.flags.map(withoutValue) : copy.flags;
     this.flags.take(
-      flags.map((flag) => withFlagTimes(flag, (at) => inPast(at, now))),
+      flags.map((flag) => withFlagTimes(flag, (at) => Math.max(inPast(at, now), earliest(at)))),
       isLater,
     );
     this.revoked.takeCopy(copy.answer, origin, copy.listed_at);

@@ -351,6 +351,13 @@ test("REG-19: the version goes up with every change of the view, and from run to
   expect(new Catalog(SELF, 2).version).toBeGreaterThan(after);
 });
 
+test("REG-19: a hub that repeats an incarnation begins at another version, below those of the next", () => {
+  const versionOf = (incarnation: number, instance: number) =>
+    new Catalog(SELF, incarnation, undefined, instance).version;
+  expect(versionOf(1, 5_000_000)).not.toBe(versionOf(1, 9_000_000));
+  expect(versionOf(2, 0) - versionOf(1, 2 ** 48 - 1)).toBeGreaterThan(2 ** 31);
+});
+
 test("REG-10: local hubs get the records of other regions in routing form, and theirs are not taken", () => {
   const { store, catalog } = replica();
   store.apply(rumor("far", 1, hubRecord({ region: "elsewhere", parent: "q" })), "g", NOW);

@@ -194,6 +194,27 @@ test("LOAD-9: status says once what each hub sheds", async () => {
   ]);
 });
 
+test("ROUTE-100: status says what a region's stored copy leaves out, and nothing about a complete one", async () => {
+  const whole = { services: null, flags: { used: 3, max: 128 }, left_out_services: [], left_out_flags: [] };
+  const statusWith = async (stored_copy: object) => {
+    edge.says = ({ url }) => {
+      if (IS_LIST.test(url)) return NOTHING_LISTED;
+      return [200, url === "/api/registry/status" ? REGISTRY : { region: "us", stored_copy }];
+    };
+    return (await edge.run("status")).out;
+  };
+  expect(await statusWith(whole)).not.toContain("stored copy");
+  const part = { services: { used: 2, max: 1_024 }, flags: { used: 128, max: 128 } };
+  const out = await statusWith({ ...part, left_out_services: ["fleet"], left_out_flags: ["long"] });
+  expect(out.split("while no hub answers)\n")[1]?.split("\n").slice(0, 5)).toEqual([
+    "us: services with too many clusters to fit: fleet",
+    "us: all but 2 services, because the catalog is too large to store whole",
+    "us: flags whose values are too long: long",
+    "us: all but the 128 most used flags",
+    "",
+  ]);
+});
+
 test("211 hubs fit on a screen as a tree that shows the faulty ones, and --all lists each below its parent", async () => {
   const regions = Array.from({ length: 10 }, (_, r) => [
     ...Array.from({ length: 20 }, (_, i) => {

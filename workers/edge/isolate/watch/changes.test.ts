@@ -27,6 +27,12 @@ test("changes after a position are returned, even across a hub failover", () => 
   expect(namesSince(changes, "c", 21)).toBe(null);
 });
 
+test("ROUTE-99: a position from another run of the hub is unavailable, even if its version is higher", () => {
+  const changes = new Changes(at("a", 10));
+  changes.add(named("x"), at("a", 12));
+  expect([namesSince(changes, "a", 14), namesSince(changes, "a", 5_000_000)]).toEqual([[], null]);
+});
+
 test("a position older than the history is reported as unavailable", () => {
   const changes = new Changes(at("a", 0));
   for (let version = 1; version <= 2 * MAX_CHANGES + 1; version++) changes.add(named(`c${version}`), at("a", version));
