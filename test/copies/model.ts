@@ -18,6 +18,7 @@ const AFTER_OUTAGE_MS = 22_000;
 const KV_MS = MINUTE_MS;
 /** REQUESTS.md: a site's copy in KV can be five minutes old. */
 const SITE_COPY_MS = 5 * MINUTE_MS;
+const RUN_EVERY_MS = 5 * MINUTE_MS;
 /** An item is in use once visitors have read it in so many minutes in a row. */
 const MINUTES_OF_USE = 3;
 
@@ -120,7 +121,18 @@ export function dueFromStoredCopy(history: History, reading: Reading, outage: Hu
         (fault.kind === "region out" && end < fault.end) || (fault.kind !== "rewind" && fault.settled <= start),
     );
   });
-  return run?.start ?? -Infinity;
+  return run && !mayKeepCachedCopy(history, reading, outage) ? run.start : -Infinity;
+}
+
+/** GUARANTEES.md: if two clocks disagree on the stored copy's time, a data centre keeps the copy in its cache. */
+function mayKeepCachedCopy({ clockSteps, readings }: History, reading: Reading, outage: HubFault): boolean {
+  const { dataCentre, region } = reading;
+  const hasCache = readings.some((it) => it.dataCentre === dataCentre && it.region === region && it.end < outage.start);
+  const wasWrong = clockSteps.some(({ at, errorMs }, index) => {
+    const until = clockSteps[index + 1]?.at ?? Infinity;
+    return errorMs < 0 && at <= reading.end && until >= outage.start - KV_MS - RUN_EVERY_MS;
+  });
+  return hasCache && wasWrong;
 }
 
 /** Whether visitors of the same script got the existing item for some minutes before an outage, without any fault. */
