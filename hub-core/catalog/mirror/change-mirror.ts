@@ -1,4 +1,4 @@
-/** A copy of a catalog that begins empty and follows changes. A site Worker and a client need no more of a `Mirror`. */
+/** A copy of a catalog that begins empty and follows changes. Most readers need no more of a `Mirror`. */
 
 import type { CatalogView, ClusterSource, ClusterView, Coordinator, HubView } from "../../base/machine/catalog-view.ts";
 import { type ClusterId, type HubId, type Millis, type RegionId, unreachable } from "../../base/types.ts";

@@ -22,7 +22,7 @@ export interface ChangedFlag {
 export interface Surroundings {
   /** Each has all keys of a folder, without those of its subfolders. */
   readonly folders: readonly { readonly folder: string; readonly flags: readonly ChangedFlag[] }[];
-  /** No key lies strictly between the two of a pair. DNS resolvers use such gaps against made-up names (RFC 8198). */
+  /** No key lies strictly between the two of a pair. RFC 8198 uses such gaps against made-up names. */
   readonly gaps: readonly Neighbours[];
 }
 

@@ -157,6 +157,28 @@ test("ROUTE-99: in an outage, a data centre whose clock is behind prefers a stor
   await anHourBehind(async () => expect((await planet.isolate()(FLAG)).json.value).toBe("yes"));
 });
 
+test("ROUTE-99: a copy from before a rewind undoes no revocation from after it", async () => {
+  const planet = await start(PACED);
+  const rewind = planet.hubs.checkpoint();
+  for (let i = 0; i < 10; i++) await setFlag(planet, "yes");
+  await planet
+    .isolate()(ROUTE)
+    .then(() => planet.pass(1_000));
+  const cached = new Map(planet.cache);
+  rewind();
+  await planet.pass(20_000);
+  const withoutKv = () => planet.isolate("east", "IAD", { EDGE_COPY: undefined });
+  await withoutKv()("/admin/revocations", { body: { token_id: "bob" } });
+  planet.cache.clear();
+  const edge = withoutKv();
+  expect((await edge(ROUTE, { as: "bob" })).status).toBe(401);
+  await planet.pass(1_000);
+  stopAll(planet, "fail");
+  for (const [url, bytes] of cached) planet.cache.set(url, bytes);
+  await planet.pass(20_000);
+  expect((await edge(ROUTE, { as: "bob" })).status).toBe(401);
+});
+
 test("ROUTE-101: a folder's answer has its eventual keys, and says nothing about subfolders or long values", async () => {
   const planet = await start(PACED);
   const values = { "a/first": "1", "a/sub/inner": "2", "a/sub0": "3", "a/long": "x".repeat(5_000), a: "4", "b/x": "5" };

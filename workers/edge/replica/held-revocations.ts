@@ -110,7 +110,7 @@ export class HeldRevocations {
         const isAhead = (this.#leadOf(answer) ?? 0) > 0 && this.#askedAt - askedAt < LAG_MS;
         if (epoch !== this.#epoch || !keys || !(isLatest || isAhead)) return;
         const origin = { hub, askedAt, progress: answer.progress };
-        this.#take(keys, origin, this.#isOutlastedBy(origin));
+        this.#take(keys, origin, { isLatest, overrules: this.#isOutlastedBy(origin) });
         if (isLatest) this.#renewLease(answer, askedAt);
       },
     };
@@ -123,8 +123,9 @@ export class HeldRevocations {
     const isAhead = held && (this.#leadOf(origin) ?? 0) > 0 && timeBetween(origin, held, now) < LAG_MS;
     if (!answer.revoked || !(isLater || isAhead)) return;
     const isFirst = this.#list === null;
-    this.#take(answer.revoked, origin, isFirst);
-    if (listedAt <= now && listedAt >= this.#askedAt) this.#renewLease(answer, listedAt);
+    const isLatest = listedAt <= now && listedAt >= this.#askedAt;
+    this.#take(answer.revoked, origin, { isLatest, overrules: isFirst });
+    if (isLatest) this.#renewLease(answer, listedAt);
     else if (isFirst) this.#renewLease(answer, 0);
   }
 
@@ -133,13 +134,16 @@ export class HeldRevocations {
     this.#askedAt = askedAt;
   }
 
-  /** A hub that may know less than an earlier one can add revocations, but cannot undo any. */
-  #take(keys: Keys, origin: Origin, overrules: boolean): void {
+  /**
+   * A hub that may know less than an earlier one can add revocations, but cannot undo any. Neither can a list that is not
+   * the latest, because its higher revision may be from before a rewind.
+   */
+  #take(keys: Keys, origin: Origin, { isLatest, overrules }: { isLatest: boolean; overrules: boolean }): void {
     const held = this.#list?.keys;
     const lead = this.#leadOf(origin);
     const isSameHub = origin.hub === this.#origin?.hub && origin.progress?.is_current !== false;
     const knowsAll = (lead === null ? isSameHub : lead >= 0) || overrules;
-    const all = knowsAll || !held ? keys : merged(keys, held, Math.min(origin.askedAt, Date.now()));
+    const all = (knowsAll && isLatest) || !held ? keys : merged(keys, held, Math.min(origin.askedAt, Date.now()));
     if (knowsAll || (lead === null && all === keys)) this.#origin = origin;
     if (!held || all.digest !== held.digest || all.digest === MERGED)
       this.#list = { keys: all, revocations: Revocations.from(all) };
