@@ -1,11 +1,12 @@
 /** Judges every answer of a history by the model, and names the promise that it breaks. */
-import { type Flood, type History, isSameItem, type Reading } from "./history.ts";
+import type { Flood, History, Reading } from "./history.ts";
 import {
   deployedAt,
   dueFromStoredCopy,
   dueWhileHubsAnswer,
   faultsDuring,
   mayChangeSides,
+  mayRefuseAgain,
   outageDuring,
   periodsThatLookRecent,
   type Version,
@@ -110,6 +111,7 @@ function stepsBack(history: History, readings: readonly Reading[], versions: rea
     const last = steps.findLast((step) => step.reading.end < reading.start);
     const index = versions.findIndex((version, at) => at >= (last?.index ?? 0) && explains(version, reading));
     if (last && index < 0) {
+      if (mayRefuseAgain(history, reading)) continue;
       violations.push({ rule: "went back", reading, earlier: last.reading });
       steps = [];
     } else if (index > (steps.at(-1)?.index ?? 0)) steps.push({ reading, index });
@@ -117,16 +119,10 @@ function stepsBack(history: History, readings: readonly Reading[], versions: rea
   return violations;
 }
 
-/** The first visit of an isolate waits once for all unknown flags of a folder. Before that, it may renew an old copy. */
+/** The first visit of an isolate waits once for all flags of a folder. */
 function roundTrips(history: History, visit: readonly Reading[]): Violation[] {
-  const mayBeInCopy = (it: Reading): boolean =>
-    history.readings.some((other) => isSameItem(other, it) && other.region === it.region && other.end < it.start);
   const waited = visit.filter(
-    (it, at) =>
-      it.kind === "flag" &&
-      it.hasWaitedForHub &&
-      faultsDuring(history, it).length === 0 &&
-      (at > 0 || !mayBeInCopy(it)),
+    (it) => it.kind === "flag" && it.hasWaitedForHub && faultsDuring(history, it).length === 0,
   );
   const folders = Map.groupBy(waited, ({ name }) => name.slice(0, name.lastIndexOf("/")));
   return [...folders.values()].flatMap(([earlier, reading]) =>

@@ -78,6 +78,11 @@ export function mayChangeSides(history: History, reading: Reading): boolean {
   return isCutOff && reading.kind === "route" && history.changes.some(isSpreading);
 }
 
+/** GUARANTEES.md: a revocation that rewound hubs have lost lasts for five minutes, so a copy may still bring it. */
+export function mayRefuseAgain(history: History, reading: Reading): boolean {
+  return reading.value === "revoked" && faultsDuring(history, reading).some(({ kind }) => kind === "rewind");
+}
+
 /** Returns the first instant of the federation that runs at a time. */
 export function deployedAt({ faults }: History, at: number): number {
   return (faults.findLast(({ kind, start }) => kind === "redeployment" && start <= at)?.start ?? -Infinity) + 1;

@@ -41,7 +41,7 @@ export class HeldFlags {
   readonly #absent = new Map<string, Flag>();
   /** The latest other flags. They collect reads here until they win a place. */
   readonly #unplaced = new BoundedMap<string, Flag>(MAX_UNPLACED);
-  /** The new keys, and those without a place, for which clients wait. */
+  /** The keys for which clients wait, if they are new to this isolate or have no place. */
   readonly #awaited = new Set<string>();
   readonly #usedHere = new Set<string>();
   readonly #surroundings = new Surroundings();
@@ -76,6 +76,8 @@ export class HeldFlags {
   /** Counts a client's read. */
   noteRead(key: string, now: Millis): void {
     const flag = this.get(key) ?? { ...unasked(key), usedAt: now, reads: 0 };
+    // A copy may have brought the key, but not the others of its folder.
+    if (!this.#usedHere.has(key)) this.#await(key);
     this.#usedHere.add(key);
     this.#place({ ...flag, ...afterRead(flag, now) });
   }
@@ -83,11 +85,12 @@ export class HeldFlags {
   /** Makes the next sync name the key. Returns true instead if one between `since` and `now` has answered for it. */
   need(key: string, since: Millis, now: Millis): boolean {
     const flag = this.get(key) ?? { ...unasked(key), usedAt: now };
-    if (flag.askedAt >= since && (flag.askedAt <= now || this.hasPlace(key))) return true;
-    const near = this.#surroundings.lookUp(key, since, now);
-    this.#place(near ? answered(flag, near.sent, near.askedAt) : flag);
-    if (!near && !this.#isFollowed(key) && this.#awaited.size < MAX_FLAGS) this.#awaited.add(key);
-    return near !== null;
+    const isRecent = flag.askedAt >= since && (flag.askedAt <= now || this.hasPlace(key));
+    const near = isRecent ? null : this.#surroundings.lookUp(key, since, now);
+    if (!isRecent) this.#place(near ? answered(flag, near.sent, near.askedAt) : flag);
+    if (isRecent || near) this.#awaited.delete(key);
+    else if (!this.hasPlace(key) || flag.version === null) this.#await(key);
+    return isRecent || near !== null;
   }
 
   /** Whether a sync since `at` has named every flag that this isolate's clients read. */
@@ -96,7 +99,6 @@ export class HeldFlags {
   }
 
   beginUpdate(askedAt: Millis): FlagsUpdate {
-    for (const key of this.#awaited) if (this.#isFollowed(key)) this.#awaited.delete(key);
     const awaitedFlags = [...this.#awaited];
     const before = [...this.all, ...awaitedFlags.flatMap((key) => this.#unplaced.get(key) ?? [])];
     return {
@@ -146,8 +148,8 @@ export class HeldFlags {
     for (const flag of all) this.#place(withoutValue(flag));
   }
 
-  #isFollowed(key: string): boolean {
-    return this.hasPlace(key) && this.get(key)?.version !== null;
+  #await(key: string): void {
+    if (this.#awaited.size < MAX_FLAGS) this.#awaited.add(key);
   }
 
   #place(flag: Flag): void {
