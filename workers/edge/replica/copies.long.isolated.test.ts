@@ -64,6 +64,8 @@ describe.each([
     await planet.pass(16_000);
     const seen = async (at = edge) => [(await at(FLAG)).json.value, (await at(ROUTE, { as: "bob" })).status];
     expect(await seen()).toEqual(["yes", 401]);
+    const quiet = planet.isolate();
+    expect(await seen(quiet)).toEqual(["yes", 401]);
     const lateCache = new Map(planet.cache);
     rewind();
     const rewoundAt = Date.now();
@@ -74,6 +76,7 @@ describe.each([
     expect(await visitUntil(240)).toEqual(["yes", 401]);
     expect(await visitUntil(290)).toEqual(["no", 401]);
     expect(await visitUntil(330)).toEqual(["no", 200]);
+    expect(await seen(quiet)).toEqual(["no", 200]);
     await runSchedule(planet);
     // A data centre without visitors still has the higher revision.
     stopAll(planet, "fail");

@@ -93,10 +93,8 @@ export class HeldRevocations {
     return (this.#leadOf(next) ?? 0) < 0 && !this.#isOutlastedBy(next, lagMs);
   }
 
-  /** A copy may be of any age, so both clocks must show that its answer is the later one. */
   isAheadOfCopy(next: Stamp, lagMs: DurationMs): boolean {
-    const isMuchLater = this.#origin !== null && timeBetween(this.#origin, next, Date.now()) >= lagMs;
-    return this.isAheadOf(next, isMuchLater ? lagMs : Infinity);
+    return (this.#leadOf(next) ?? 0) < 0 && !this.#isOutlastedByCopy(next, lagMs);
   }
 
   /** Answers can arrive in any order. One without a list confirms the list that the isolate had when it asked. */
@@ -116,7 +114,6 @@ export class HeldRevocations {
     };
   }
 
-  /** Takes the list of a copy. Unlike a hub, a copy never outlasts a later list, because its age is less certain. */
   takeCopy(answer: Answer, origin: Origin, listedAt: Millis): void {
     const [held, now] = [this.#origin, Date.now()];
     const isLater = !held || timeBetween(held, origin, now) >= 0;
@@ -124,7 +121,7 @@ export class HeldRevocations {
     if (!answer.revoked || !(isLater || isAhead)) return;
     const isFirst = this.#list === null;
     const isLatest = listedAt <= now && listedAt >= this.#askedAt;
-    this.#take(answer.revoked, origin, { isLatest, overrules: isFirst });
+    this.#take(answer.revoked, origin, { isLatest, overrules: isFirst || this.#isOutlastedByCopy(origin, LAG_MS) });
     if (isLatest) this.#renewLease(answer, listedAt);
     else if (isFirst) this.#renewLease(answer, 0);
   }
@@ -155,6 +152,13 @@ export class HeldRevocations {
 
   #isOutlastedBy(answer: Stamp, lagMs?: DurationMs): boolean {
     return outlasts(answer, this.#origin ?? { askedAt: 0 }, lagMs);
+  }
+
+  /** A copy may be of any age, so both clocks must show the whole time. Copies of 0.5.0 have only one. */
+  #isOutlastedByCopy(copy: Stamp, lagMs: DurationMs): boolean {
+    const held = this.#origin;
+    if (held?.progress?.at === undefined || copy.progress?.at === undefined) return false;
+    return timeBetween(held, copy, Date.now()) >= lagMs && outlasts(copy, held, lagMs);
   }
 }
 
