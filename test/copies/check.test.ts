@@ -110,10 +110,28 @@ const SAMPLES: readonly [title: string, Rule, broken: Partial<History>, kept: Pa
     },
   ],
   [
-    "a lost value five minutes after a rewind",
+    "a lost flag five minutes after a rewind",
     "outlives a rewind",
-    { ...undone("rewind"), readings: [read(405, "a")] },
-    { ...undone("rewind"), readings: [read(404, "a")] },
+    { ...undone("rewind", FLAG), readings: [read(405, "a", FLAG)] },
+    { ...undone("rewind", FLAG), readings: [read(404, "a", FLAG)] },
+  ],
+  [
+    "a lost route after the catalog's greatest age",
+    "outlives a rewind",
+    { ...undone("rewind"), readings: [read(120, "a")] },
+    { ...undone("rewind"), readings: [read(119, "a")] },
+  ],
+  [
+    "a token that was revoked soon after a rewind",
+    "revoked token accepted",
+    { ...revoked, faults: [fault("rewind", 50)], readings: [read(117, null, TOKEN)] },
+    { ...revoked, faults: [fault("rewind", 50)], readings: [read(115, null, TOKEN)] },
+  ],
+  [
+    "an old flag while a region hangs, unless the read has waited its full time",
+    "too old",
+    { ...moved(FLAG), faults: [fault("region out", 90, 300)], readings: [read(200, "a", FLAG)] },
+    { ...moved(FLAG), faults: [fault("region out", 90, 300)], readings: [read(200, "a", { ...FLAG, end: 200_800 })] },
   ],
   [
     "an older value after a newer one in the same isolate",

@@ -18,9 +18,13 @@ const AFTER_OUTAGE_MS = 22_000;
 const KV_MS = MINUTE_MS;
 /** REQUESTS.md: a site's copy in KV can be five minutes old. */
 const SITE_COPY_MS = 5 * MINUTE_MS;
+/** GUARANTEES.md: the read of a flag waits no longer for a hub. */
+const FLAG_PATIENCE_MS = 800;
 const RUN_EVERY_MS = 5 * MINUTE_MS;
 /** An item is in use once visitors have read it in so many minutes in a row. */
 const MINUTES_OF_USE = 3;
+
+type Answer = Pick<Item, "kind"> & { readonly value?: Value | undefined };
 
 export interface Version {
   readonly value: Value;
@@ -42,15 +46,17 @@ export function versionsOf({ changes }: History, item: Item): Version[] {
 }
 
 /** The time from which edges must follow the hubs again. */
-export function recoveredAt({ greatestAgeMs }: History, { kind, settled }: HubFault, item: Pick<Item, "kind">): number {
+export function recoveredAt({ greatestAgeMs }: History, { kind, settled }: HubFault, item: Answer): number {
   const catalogMs = greatestAgeMs[item.kind === "site" ? "site" : "route"];
-  // An edge keeps a revocation for the whole five minutes, so the age of its list comes on top.
-  if (kind === "rewind") return settled + REWIND_MS + (item.kind === "token" ? greatestAgeMs.token : 0);
+  // An edge keeps a lost revocation for the whole five minutes, so the age of its list comes on top.
+  const mayLoseRevocation = item.value === "revoked" && (kind === "rewind" || kind === "redeployment");
+  if (mayLoseRevocation) return settled + REWIND_MS + greatestAgeMs.token;
+  if (kind === "rewind" && item.kind !== "token" && item.kind !== "route") return settled + REWIND_MS;
   return settled + (kind === "all hubs out" ? Math.max(catalogMs, AFTER_OUTAGE_MS) : catalogMs);
 }
 
 /** Returns the faults that may affect a reading. */
-export function faultsDuring(history: History, reading: Pick<Reading, "kind" | "start" | "end">): HubFault[] {
+export function faultsDuring(history: History, reading: Answer & Pick<Reading, "start" | "end">): HubFault[] {
   const { start, end } = reading;
   return history.faults.filter((fault) => fault.start <= end && start < recoveredAt(history, fault, reading));
 }
@@ -59,6 +65,7 @@ export function faultsDuring(history: History, reading: Pick<Reading, "kind" | "
 export function dueWhileHubsAnswer(history: History, reading: Reading): number {
   const ageMs = history.greatestAgeMs[reading.kind];
   const bounds = faultsDuring(history, reading).map((fault) => {
+    if (reading.kind === "flag" && reading.end - reading.start >= FLAG_PATIENCE_MS) return -Infinity;
     // A hub that returns, or is cut off, answers with what it had before.
     if (fault.kind === "region out") return reading.end < fault.end ? Infinity : fault.start - ageMs;
     return fault.kind === "region cut off" ? fault.start - ageMs : -Infinity;
@@ -78,9 +85,10 @@ export function mayChangeSides(history: History, reading: Reading): boolean {
   return isCutOff && reading.kind === "route" && history.changes.some(isSpreading);
 }
 
-/** GUARANTEES.md: a revocation that rewound hubs have lost lasts for five minutes, so a copy may still bring it. */
+/** GUARANTEES.md: a revocation that the hubs have lost lasts for five minutes, so a copy may still bring it. */
 export function mayRefuseAgain(history: History, reading: Reading): boolean {
-  return reading.value === "revoked" && faultsDuring(history, reading).some(({ kind }) => kind === "rewind");
+  const mayBeLost = faultsDuring(history, reading).some(({ kind }) => kind === "rewind" || kind === "redeployment");
+  return reading.value === "revoked" && mayBeLost;
 }
 
 /** Returns the first instant of the federation that runs at a time. */
