@@ -17,7 +17,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "regions[].id": "The name of the region.",
   "regions[].coordinates": "The location of the region.",
   "regions[].location_hint": "The area in which Cloudflare should create the region's hubs.",
-  "regions[].jurisdiction": "Restricts the region's hubs, their storage and a new KV namespace to a Cloudflare jurisdiction.",
+  "regions[].jurisdiction":
+    "Restricts the region's hubs, their storage and a new KV namespace to a Cloudflare jurisdiction.",
   "regions[].url": "The base URL of the region's edge. A local planet ignores it.",
   "hubs[].id": "The unique name of the hub.",
   "hubs[].region": "The region that runs the hub.",
