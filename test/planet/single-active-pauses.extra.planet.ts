@@ -1,11 +1,13 @@
 /** A region's process is stopped while it has open requests to the active cluster. It runs with Cloudflare's clock. */
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { createServer, type ServerResponse } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket, WebSocketServer } from "ws";
+import { connect } from "../../client/index.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
 import { PATIENCE_MS } from "./questions.ts";
 import { activeOf, type Entrance, TOPOLOGY, write } from "./single-active-lab.ts";
@@ -76,6 +78,27 @@ test.each([300, 1_000])("ACTIVE-11: open writes and a WebSocket of /proxy outlas
   expect(await Promise.all(writes)).toEqual(writes.map(() => "old"));
   expect([received.includes(`after ${ms}`), socket.readyState]).toEqual([true, WebSocket.OPEN]);
   socket.close();
+});
+
+test("ACTIVE-12: a client with a session gets the active cluster and its lease over HTTP", async () => {
+  const fetched = vi.fn();
+  subscribe("undici:request:create", fetched);
+  onTestFinished(() => void unsubscribe("undici:request:create", fetched));
+  const mpreg = connect({
+    edges: [planet.region("us-east").url],
+    token: planet.state.tokens.viewer,
+    transport: "session",
+  });
+  await until("a read without HTTP", PATIENCE_MS, async () => {
+    fetched.mockClear();
+    await mpreg.call(({ api }) => api.state.$get({ query: {} })).catch(() => undefined);
+    return fetched.mock.calls.length === 0;
+  });
+  expect(await mpreg.route({ service: "orders" })).toMatchObject({
+    chosen: { cluster_id: "old" },
+    active: { epoch: 1 },
+  });
+  expect(fetched).toHaveBeenCalledOnce();
 });
 
 test("ACTIVE-12: after a pause in which the active cluster has changed, the old one gets no message and no write", async () => {
