@@ -7,6 +7,8 @@ import { isStored, type ResponseHeaders } from "../paths/relays.ts";
 const RECENT_SECONDS = 5;
 /** From this status on, a proxy reports that the server behind it has failed. */
 const FIRST_GATEWAY_STATUS = 502;
+/** A signed URL, a firewall or a strict server may refuse an unknown parameter. That says nothing about health. */
+const REFUSALS_OF_QUERY = [400, 401, 403, 422];
 
 export interface Asked {
   readonly outcome: CheckOutcome;
@@ -29,12 +31,14 @@ export async function pastCaches<Result extends Asked>(
   const unique = new URL(check.url);
   unique.search += `${unique.search && "&"}mpreg-check=${crypto.randomUUID()}`;
   const second = await ask({ ...check, url: unique.href });
-  if (second.outcome.kind !== "answered" || second.outcome.body || !isOld(second)) return second;
+  const status = second.outcome.kind === "answered" ? second.outcome.status : 0;
+  const page = REFUSALS_OF_QUERY.includes(status) && !statusPasses(status, check.options) ? first : second;
+  if (page.outcome.kind !== "answered" || page.outcome.body || !isOld(page)) return page;
 
-  // This cache ignores the query. A host of static files does that too, so the cluster may well be alive.
+  // No query gets past this cache. A host of static files behaves like that too, so the cluster may well be alive.
   const method = "OPTIONS";
   const options = check.options ? { ...check.options, method, bodyContains: null } : checkOptionsOf({ method });
   const third = await ask({ ...check, options });
   if (third.outcome.kind !== "answered" || third.outcome.status >= FIRST_GATEWAY_STATUS) return third;
-  return { ...second, outcome: { ...second.outcome, body: isOld(third) ? "only_cached" : "cached" } };
+  return { ...page, outcome: { ...page.outcome, body: isOld(third) ? "only_cached" : "cached" } };
 }

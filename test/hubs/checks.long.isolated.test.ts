@@ -307,6 +307,7 @@ test.each<[string, RequestListener, RegExp | null, string]>([
   ["a dead copy, whatever the query", cdn(byPath, 502, { "x-cache": "Hit from cloudfront" }), /HTTP 502/, "critical"],
   ["a working copy, whatever the query", cdn(byPath, 405, HIT), null, "warning"],
   ["a working copy, for one second", cdn(byPath, 502, { ...HIT, age: "1" }), null, "passing"],
+  ["a working copy that refuses another query", cdn((it) => byUrl(it) && byPath(it), 403, HIT), null, "warning"],
   ["any copy, whatever the method", cdn(() => true, 200, HIT), /gets past a cache/, "critical"],
 ])("REG-146: a cached 200 in front of %s", async (_, answer, problem, state) => {
   const url = `http://127.0.0.1:${await http(answer)}/`;
