@@ -184,3 +184,12 @@ test.each([status(404), status(308), status(200, { "content-type": "text/html" }
     expect(await world.read(`/.well-known/acme-challenge/${"t".repeat(43)}`)).toBe("b");
   },
 );
+
+test("a site without a KV namespace serves its visitors, and logs no warning", async () => {
+  const world = new World();
+  const { SITE_COPY: _, ...env } = world.env;
+  world.env = env;
+  expect((await world.visit()).status).toBe(200);
+  await world.update();
+  expect(console.warn).not.toHaveBeenCalled();
+});

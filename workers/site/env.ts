@@ -15,7 +15,7 @@ export interface SiteEnv extends Omit<SharedEnv, "DISK"> {
   /** On Node only: replaces `fetch` for the calls to regions. */
   readonly FETCH_REGION?: TextFetch;
   /** Holds the stored copy of the catalog. */
-  readonly SITE_COPY: Pick<KVNamespace, "get" | "put">;
+  readonly SITE_COPY?: Pick<KVNamespace, "get" | "put"> | undefined;
 }
 
 export type Regions = readonly [SiteRegion, ...SiteRegion[]];

@@ -231,7 +231,8 @@ export class Follower {
     if (this.#pace.isShared || endsOutage) await this.#share(snapshot, scope, now);
     const replace = (stored: Snapshot | null): Snapshot | null =>
       stored && isBehind(snapshot, stored) ? null : toStoredSlice(snapshot);
-    await logged(this.#stored.keep({ essence: () => catalog.essence(), replace }, storeOf(env), now), scope);
+    const store = storeOf(env);
+    if (store) await logged(this.#stored.keep({ essence: () => catalog.essence(), replace }, store, now), scope);
   }
 
   async #share(snapshot: Snapshot & Outage, scope: Scope, now: Millis): Promise<void> {
@@ -245,9 +246,11 @@ export class Follower {
   async #restore(scope: Scope): Promise<boolean> {
     const { env } = scope;
     if (!env.MPREG_SELF_HOSTED && (await this.#takeShared(scope))) return true;
+    const store = storeOf(env);
+    if (!store) return false;
     // A node drops the previous key within seconds, even if no hub has answered meanwhile.
     const reading = this.#stored
-      .read(storeOf(env), "MPREG_MESH" in env)
+      .read(store, "MPREG_MESH" in env)
       .then((stored) => stored && !this.#catalog && this.#take(fromStoredSlice(stored), env));
     await logged(reading, scope);
     return false;

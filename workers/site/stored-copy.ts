@@ -9,7 +9,9 @@ import type { SiteEnv } from "./env.ts";
 const PURPOSE = "site copy";
 const SPREAD_MS: DurationMs = 300_000;
 
-export function storeOf(env: SiteEnv): Store {
+/** Null if `deploy` could not give the script a namespace, as in a jurisdiction that KV does not offer. */
+export function storeOf(env: SiteEnv): Store | null {
+  if (!env.SITE_COPY) return null;
   return {
     kv: env.SITE_COPY,
     spreadMs: env.MPREG_SELF_HOSTED ? 0 : SPREAD_MS,
