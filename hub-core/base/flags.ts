@@ -1,4 +1,4 @@
-/** What hubs and edges must agree on about flags. */
+/** The special versions of flags and the definition of a folder, which hubs and edges share. */
 
 /** The version of a key that does not exist. */
 export const ABSENT = "absent";

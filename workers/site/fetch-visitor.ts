@@ -41,7 +41,8 @@ export class FetchVisitor implements Visitor<Response> {
     // Only from within its network does Cloudflare accept this header for a public copy (error 1000).
     if (!env.MPREG_SELF_HOSTED && visit.address) headers.set("cf-connecting-ip", visit.address);
     if (this.isUpgrade) headers.set("upgrade", "websocket");
-    // The cache keeps a personal file that lacks `Cache-Control`. Our own cookies and `request_headers` name no visitor.
+    // The cache keeps a personal file that lacks `Cache-Control`. Both sets of headers are tested, because
+    // only the received ones have MPREG's own cookies, and only the sent ones have `request_headers`.
     const isPersonal = hasCredentials(visit.headers) && hasCredentials(headers);
     const mayCache = service.rules.cache ?? !(isPersonal || headers.has("range"));
     return new FetchTransport({

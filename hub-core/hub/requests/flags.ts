@@ -18,7 +18,7 @@ export interface ChangedFlag {
   readonly json?: string | null;
 }
 
-/** What an edge needs to answer for keys near those that its clients have just read, without another call. */
+/** Describes the keys near those that clients have just read, so that the edge can answer for them without another call. */
 export interface Surroundings {
   /** Each has all keys of a folder, without those of its subfolders. */
   readonly folders: readonly { readonly folder: string; readonly flags: readonly ChangedFlag[] }[];

@@ -43,7 +43,7 @@ export class NewAddresses {
   readonly check: Check = {
     expected: "every request to an address reaches its Worker",
     advice:
-      "A new address may need some minutes to reach all of Cloudflare's machines, so run mpreg verify again before you follow other advice. If it stays, check that its Worker is deployed at that address.",
+      "A new address may need more time to reach all of Cloudflare's machines, so run mpreg verify again before you follow other advice. If it stays, check that its Worker is deployed at that address.",
     run: async () => [
       ...[...this.#settled].map((name) => ok(`${name} answered with pages of the platform at first`)),
       ...this.#unsettled.map((found): Finding => ({ status: "warning", found })),

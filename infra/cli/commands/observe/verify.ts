@@ -26,7 +26,10 @@ import {
 } from "../../verify/verify.ts";
 import { edgeUrl, webAddress } from "../../web-address.ts";
 
-/** Time limit for all checks. With the last request and the cleanup, the command ends within five minutes. A wait for new addresses does not count. */
+/**
+ * Time limit for all checks. With the last request and the cleanup, the command ends within five minutes. A wait for new
+ * addresses does not count.
+ */
 const TIME_LIMIT_MS = 210_000;
 
 /** A new host needs its DNS record and its certificate. */

@@ -328,7 +328,8 @@ async function awaitAddresses(probes: readonly AddressProbe[], withinMs: number)
   const onPage = (name: string): void => step(`waiting for ${name} to reach all of Cloudflare's machines`);
   const { unsettled } = await awaitSpread(probes, { withinMs, onPage });
   endSteps();
-  for (const line of unsettled) progress(`warning: ${line}. A new address may need some minutes`);
+  for (const line of unsettled)
+    progress(`warning: ${line}. A new address may need more time, so run mpreg verify later`);
 }
 
 /** `confirmHosts` has already asked about the DNS records. */
