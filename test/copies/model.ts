@@ -76,10 +76,12 @@ export function dueWhileHubsAnswer(history: History, reading: Reading): number {
 
 /**
  * Both sides of a partition accept changes of clusters, and an edge leaves the minority for the majority (DEPLOYMENT.md).
- * So it can lose a change that not all hubs have yet.
+ * So it can lose a change that not all hubs have yet. Hubs that return from an outage are apart for a while too.
  */
 export function mayChangeSides(history: History, reading: Reading): boolean {
-  const isCutOff = faultsDuring(history, reading).some(({ kind }) => kind === "region cut off");
+  const isCutOff = faultsDuring(history, reading).some(
+    ({ kind }) => kind === "region cut off" || kind === "all hubs out",
+  );
   const isSpreading = (change: Change): boolean =>
     isSameItem(change, reading) && change.value === reading.value && change.reached > reading.end;
   return isCutOff && reading.kind === "route" && history.changes.some(isSpreading);
@@ -129,7 +131,7 @@ export function dueFromStoredCopy(history: History, reading: Reading, outage: Hu
   const run = history.runs.findLast(({ region, start, end }) => {
     if (region !== reading.region || start <= lostAt || end + KV_MS > reading.start) return false;
     // The run makes a call of its own, so only a rewind can delay it once the hubs have settled.
-    return faultsDuring(history, { kind: "route", start, end }).every(
+    return faultsDuring(history, { ...reading, start, end }).every(
       (fault) =>
         (fault.kind === "region out" && end < fault.end) || (fault.kind !== "rewind" && fault.settled <= start),
     );
