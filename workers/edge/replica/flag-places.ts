@@ -8,6 +8,9 @@ const HALF_LIFE_MS: DurationMs = 900_000;
 /** With this limit, a flag that was very busy gives way less than two hours after its last read. */
 const MAX_READS = 64;
 
+/** Outside a folder that has most of the places, a read counts four times. */
+const OUTSIDE_BONUS = 2;
+
 export interface Use {
   readonly usedAt: Millis;
   /** The reads up to `usedAt`, of which older ones count less. Copies of 0.5.0 lack it. */
@@ -39,17 +42,15 @@ function worth({ usedAt, reads = 1 }: Use): number {
  */
 export function displacedBy<Placed extends Candidate>(newcomer: Candidate, placed: readonly Placed[]): Placed | null {
   // A program with a flag for each user must not crowd out its other flags, or those of another namespace.
-  const { folder, members } = dominantFolder(placed, "");
-  const least = members.reduce((a, b) => (worth(b) < worth(a) ? b : a));
-  return !newcomer.key.startsWith(folder) || worth(newcomer) > worth(least) + 1 ? least : null;
+  const folder = dominantFolder(placed, "");
+  const claim = (flag: Candidate): number => worth(flag) + (flag.key.startsWith(folder) ? 0 : OUTSIDE_BONUS);
+  const least = placed.reduce((a, b) => (claim(b) < claim(a) ? b : a));
+  return claim(newcomer) > claim(least) + 1 ? least : null;
 }
 
 /** The deepest folder under `folder` that has more than half of the places. */
-function dominantFolder<Placed extends Candidate>(
-  members: readonly Placed[],
-  folder: string,
-): { readonly folder: string; readonly members: readonly Placed[] } {
+function dominantFolder(members: readonly Candidate[], folder: string): string {
   const below = Map.groupBy(members, ({ key }) => key.slice(0, key.indexOf("/", folder.length) + 1));
   for (const [name, inside] of below) if (name && inside.length > MAX_FLAGS / 2) return dominantFolder(inside, name);
-  return { folder, members };
+  return folder;
 }
