@@ -82,7 +82,7 @@ async function scene(settings: object = ECONOMY, claims?: Record<string, object>
     return admin.send("root", path, { method, headers, ...(value && { body: JSON.stringify(value) }) });
   };
   const revoke = (what: object, headers = {}) => write("POST", "/admin/revocations", what, headers);
-  return { region, edge, asked, write, revoke };
+  return { region, edge, admin, asked, write, revoke };
 }
 
 test("ROUTE-82: 10,000 routes with a token cause only the syncs that `mpreg plan` predicts", async () => {
@@ -271,6 +271,24 @@ test("ROUTE-82: a request whose clock a pause has left behind does not let a rev
   const lagging = vi.spyOn(Date, "now").mockReturnValue(pausedAt);
   edge.endRequest();
   lagging.mockRestore();
+  expect((await waiting).status).toBe(401);
+});
+
+test("ROUTE-82: a sync that was under way during a pause does not let a revoked token pass", async () => {
+  const { region, edge, admin } = await scene();
+  await vi.advanceTimersByTimeAsync(1_000);
+  const paused = Promise.withResolvers<void>();
+  region.network = (deliver) => deliver().then((reply) => paused.promise.then(() => reply));
+  await edge.send("ada");
+  await vi.advanceTimersByTimeAsync(300);
+  region.network = (deliver) => deliver();
+  const headers = { "content-type": "application/json" };
+  void admin.request("root", "/admin/revocations", { method: "POST", headers, body: '{"token_id":"a"}' });
+  for (let i = 0; i < 10; i++) await setImmediate().then(() => vi.advanceTimersByTimeAsync(50));
+  vi.setSystemTime(Date.now() + 5_000);
+  const waiting = edge.send("ada");
+  await vi.advanceTimersByTimeAsync(50);
+  paused.resolve();
   expect((await waiting).status).toBe(401);
 });
 

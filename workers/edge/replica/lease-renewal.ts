@@ -41,19 +41,25 @@ export class LeaseRenewal {
     return patienceMs > 0 ? within(patienceMs, this.#attempt.ended.promise) : null;
   }
 
-  /** Lets the waiting requests go on if the lease is renewed, or if the sync has ended without that. */
+  /** Lets the waiting requests go on if the lease is renewed, or if the sync has ended and no further call will help. */
   noteProgress(hasSyncEnded: boolean): void {
-    if (!hasSyncEnded && this.#policy.isRenewalDue(Date.now())) return;
+    const now = this.#syncer.now();
+    // A sync from before a pause brings a lease that has expired already.
+    const wasTooEarly = this.#parts.contact.unansweredAt === null && now >= (this.#attempt?.at ?? Infinity);
+    if (this.#policy.isRenewalDue(now) && (!hasSyncEnded || (wasTooEarly && this.#mayAskAll))) return;
     this.#attempt?.ended.resolve(null);
     this.#attempt = null;
   }
 
+  get #mayAskAll(): boolean {
+    return this.#parts.replica.revoked.isLeased && !this.#parts.contact.isCrowded;
+  }
+
   #begin(client: HubClient, now: Millis): Attempt {
-    const { replica, contact } = this.#parts;
     const attempt: Attempt = { at: now, ended: Promise.withResolvers() };
     // A promise cannot be resolved after the request that made it has ended, so that request stays until it is.
     client.keep(within(PATIENCE_MS, attempt.ended.promise).then(attempt.ended.resolve));
-    if (replica.revoked.isLeased && !contact.isCrowded) client.keep(this.#askAllIfLate(client.hubs, attempt));
+    if (this.#mayAskAll) client.keep(this.#askAllIfLate(client.hubs, attempt));
     return attempt;
   }
 
