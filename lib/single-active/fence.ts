@@ -90,7 +90,8 @@ export class Fence {
   }
 
   #runDeferred(): void {
-    if (!this.#isOverdue) for (const act of this.#deferred.splice(0)) act();
+    // One that throws must not lose the others, such as the closing of a socket.
+    if (!this.#isOverdue) for (const act of this.#deferred.splice(0)) queueMicrotask(act);
   }
 
   #leftMs(): DurationMs {

@@ -4,6 +4,7 @@ import { EventualKey } from "./eventual-key.ts";
 
 export class KeyTable {
   readonly #keys = new Map<string, EventualKey>();
+  /** Null until the first listing, so that loading the keys sorts nothing. */
   #sorted: SortedKeys | null = null;
 
   /** Number of keys, including deleted keys whose tombstones have not been collected. */
@@ -24,13 +25,13 @@ export class KeyTable {
     if (!found) {
       found = new EventualKey(key);
       this.#keys.set(key, found);
-      this.#sorted = null;
+      this.#sorted?.add(key);
     }
     return found;
   }
 
   forget(key: string): void {
-    if (this.#keys.delete(key)) this.#sorted = null;
+    if (this.#keys.delete(key)) this.#sorted?.delete(key);
   }
 
   /** The names, including those of deleted keys. */
