@@ -25,7 +25,7 @@ const WITNESSED_MS: DurationMs = 60_000;
 /** The time from `held` to `next`, by the clock that shows less. It is negative unless `next` is known not to be older. */
 export function timeBetween(held: Stamp, next: Stamp, now: Millis): DurationMs {
   const byHubs = byHubsOf(held, next);
-  // A higher revision bears the hubs' clock out.
+  // A higher revision confirms the hubs' clock, so the isolates' clocks are not needed.
   if (byHubs !== null && byHubs > 0 && (leadOf(held.progress, next.progress) ?? 0) > 0) return byHubs;
   // A time in the future is from another clock, or from before a step.
   if (next.askedAt > now) return -Infinity;

@@ -1,4 +1,4 @@
-/** What the stored copy holds and leaves out, for `GET /api/status`. */
+/** Describes what the stored copy holds and what it leaves out, for `GET /api/status`. */
 import { TOO_LONG } from "../../../hub-core/base/flags.ts";
 import type { Copy } from "./copy.ts";
 import { MAX_FLAGS } from "./flag-places.ts";

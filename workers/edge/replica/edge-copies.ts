@@ -21,7 +21,14 @@ import { type Copy, type ListedService, redated, stampOf } from "./copy.ts";
 import { type CopyStatus, describeCopy } from "./copy-status.ts";
 import type { Replica } from "./replica.ts";
 import { EMPTY_SYNC, type HubClient, type Sources } from "./sources.ts";
-import { essenceOfService, lacksChange, lacksUse, listServices, rankServices } from "./stored-services.ts";
+import {
+  essenceOfService,
+  lacksChange,
+  lacksUse,
+  listServices,
+  rankServices,
+  withContents,
+} from "./stored-services.ts";
 
 const PURPOSE = "edge copy";
 const SPREAD_MS: DurationMs = 30_000;
@@ -212,7 +219,7 @@ function updateOf(replica: Replica, services: readonly ListedService[] | null = 
     replace: (stored) => {
       if (stored && timeBetween(replica.stamp, stampOf(redated(stored)), Date.now()) > 0) return null;
       const copy = replica.export();
-      return copy && services ? { ...copy, contents: { essence: replica.essenceOfRest(), services } } : copy;
+      return copy && services ? withContents(copy, { essence: replica.essenceOfRest(), services }) : copy;
     },
   };
 }

@@ -35,7 +35,15 @@ beforeEach(async () => {
   const federation = { name: "test", settings, hubs: [] };
   const deployment = { federation, region: { coordinates: at }, hosted: ["hub"], regionUrls: new Map() };
   const [clock, metrics] = [new IsolateClock(), new Metrics()];
-  sync = new HubSync({ hubs: ["hub"], deployment, clock, peerKeys: [], metrics, feature: null } as never);
+  sync = new HubSync({
+    hubs: ["hub"],
+    deployment,
+    clock,
+    peerKeys: [],
+    metrics,
+    feature: null,
+    dataCentre: () => null,
+  } as never);
   expect([(await decide("s0"))?.doubt, held()]).toEqual(["none", 10]);
 });
 afterEach(() => void vi.useRealTimers());

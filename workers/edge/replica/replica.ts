@@ -108,7 +108,7 @@ export class Replica {
     const isAhead = (leadOf(own?.progress, origin.progress) ?? 0) > 0;
     const follows = own !== null && timeBetween(own, origin, now) >= 0;
     const isLater = !own || (!this.revoked.isAheadOfCopy(origin, VALUES_LAG_MS) && (isAhead || follows));
-    // What a later answer has confirmed is not older than this isolate's own answer, whatever its clock has said.
+    // The writer's clock may be wrong. But if its answer followed ours, the flags in that answer are at least as new.
     const earliest = (at: Millis): Millis => (follows && at >= origin.askedAt ? inPast(own.askedAt, now) : 0);
     const flags = isOfOtherLog(this.#logged, stamp.progress) ? copy.flags.map(withoutValue) : copy.flags;
     this.flags.take(

@@ -142,7 +142,11 @@ export class Sources {
     const home: Source = { url: null, region, coordinates, hubs: this.own.candidates };
     if (start === "here") return this.#askHubs(home, client, call);
     const from = start === "home" ? coordinates : (this.#dataCentre() ?? this.#fastest);
-    const nearest = nearestTo(from ?? coordinates, [home, ...this.others]);
+    // Calls to other regions leave from the data centre too, so their distance from this region says little.
+    const nearest =
+      start === "home"
+        ? [home, ...nearestTo(this.#dataCentre() ?? coordinates, this.others)]
+        : nearestTo(from ?? coordinates, [home, ...this.others]);
     const isAvoided = ({ url }: Source): boolean => this.#avoided.has(url);
     const order = nearest.filter((source) => this.#mayCall(source)).sort((a, b) => +isAvoided(a) - +isAvoided(b));
     const running = new Set<Source>();

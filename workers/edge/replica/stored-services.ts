@@ -2,7 +2,7 @@
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { Mirror } from "../../../hub-core/catalog/mirror/index.ts";
 import { essenceOf } from "../../base/following/essence.ts";
-import { type Copy, type ListedService, mirrorOf } from "./copy.ts";
+import { type Contents, type Copy, type ListedService, mirrorOf } from "./copy.ts";
 import { MAX_USED_SERVICES } from "./followed-catalog.ts";
 
 /** A service that nobody has routed to for this long gives its room to others. */
@@ -54,6 +54,14 @@ export function listServices(ranked: readonly RankedService[], mirror: Mirror): 
       essence: mirror.covers(name) ? essenceOfService(mirror, name) : null,
     }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Names the most recently used services first, because 0.5.0 keeps only the first 128 after a rollback. */
+export function withContents({ answer, ...copy }: Copy, contents: Contents): Copy {
+  const usedAt = new Map(contents.services.map(({ name, used_at }) => [name, used_at]));
+  const covered = answer.catalog.only?.services ?? [];
+  const services = covered.toSorted((a, b) => (usedAt.get(b) ?? 0) - (usedAt.get(a) ?? 0));
+  return { ...copy, answer: { ...answer, catalog: { ...answer.catalog, only: { services, sums: [] } } }, contents };
 }
 
 /** Whether the list would take in a further service, or a later use of one. */
