@@ -189,6 +189,8 @@ test("TRAFFIC-3: the proxy counts answers and outages, but no names or condition
 test("only peers get leases, and an older site Worker gets rules that lead to no cluster of a single_active service", async () => {
   api.apply(HUB, declaration([service("web", [cluster("a", "east")], { failover: "single_active" })]));
   world.run(2_000);
+  // An edge whose clock is ahead of its hub's gets a shorter lease.
+  vi.setSystemTime(world.now);
   const leasesWith = async (key: string): Promise<Response> => {
     const headers = { authorization: `Bearer ${await feedToken([key])}`, "content-type": "application/json" };
     return send(LEASES_PATH, { method: "POST", headers, body: '{"namespace":"default","service":"web"}' });
