@@ -9,3 +9,6 @@ export const TOO_LONG = "long";
 export function folderOf(key: string): string {
   return key.slice(0, key.lastIndexOf("/") + 1);
 }
+
+/** The end of the version of a flag whose key is strong. */
+export const STRONG = "@strong";

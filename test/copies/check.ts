@@ -5,8 +5,8 @@ import {
   dueFromStoredCopy,
   dueWhileHubsAnswer,
   faultsDuring,
+  mayBringBack,
   mayChangeSides,
-  mayRefuseAgain,
   outageDuring,
   periodsThatLookRecent,
   type Version,
@@ -111,7 +111,7 @@ function stepsBack(history: History, readings: readonly Reading[], versions: rea
     const last = steps.findLast((step) => step.reading.end < reading.start);
     const index = versions.findIndex((version, at) => at >= (last?.index ?? 0) && explains(version, reading));
     if (last && index < 0) {
-      if (mayRefuseAgain(history, reading)) continue;
+      if (mayBringBack(history, reading)) continue;
       violations.push({ rule: "went back", reading, earlier: last.reading });
       steps = [];
     } else if (index > (steps.at(-1)?.index ?? 0)) steps.push({ reading, index });

@@ -87,9 +87,14 @@ export function mayChangeSides(history: History, reading: Reading): boolean {
   return isCutOff && reading.kind === "route" && history.changes.some(isSpreading);
 }
 
-/** GUARANTEES.md: a revocation that the hubs have lost lasts for five minutes, so a copy may still bring it. */
-export function mayRefuseAgain(history: History, reading: Reading): boolean {
-  const mayBeLost = faultsDuring(history, reading).some(({ kind }) => kind === "rewind" || kind === "redeployment");
+/** GUARANTEES.md: a revocation or a flag that the hubs have lost lasts for five minutes, so a copy may still bring it. */
+export function mayBringBack(history: History, reading: Reading): boolean {
+  const faults = faultsDuring(history, reading);
+  if (reading.kind === "flag") {
+    const lost = versionsOf(history, reading).filter(({ value }) => value === reading.value);
+    return faults.some(({ kind, start }) => kind === "rewind" && lost.some(({ from }) => from < start));
+  }
+  const mayBeLost = faults.some(({ kind }) => kind === "rewind" || kind === "redeployment");
   return reading.value === "revoked" && mayBeLost;
 }
 

@@ -1,6 +1,6 @@
 /** The keys that an edge's clients read as flags. They travel with its sync, so that a read needs no call of its own. */
 
-import { ABSENT, folderOf, TOO_LONG } from "../../base/flags.ts";
+import { ABSENT, folderOf, STRONG, TOO_LONG } from "../../base/flags.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
 import type { KeyValues, Neighbours } from "../../base/wire/key-values.ts";
@@ -32,7 +32,6 @@ const MAX_FLAG_LENGTH = 4_096;
 /** A folder is left out if it has more keys or characters, or more keys and subfolders together. */
 const FOLDER_LIMITS = { keys: 128, length: 65_536, entries: 512 } as const;
 const MAX_FOLDERS = 8;
-const STRONG = "@strong";
 
 /**
  * As in other reads, an eventual key counts only if there is no strong one. A version ends with the source of its value,

@@ -25,6 +25,12 @@ async function inOutage<T>(planet: Planet, read: (edge: ReturnType<Planet["isola
   return result;
 }
 
+async function readAll(edge: ReturnType<Planet["isolate"]>, keys: string[]): Promise<unknown[]> {
+  const values = [];
+  for (const key of keys) values.push((await edge(`/api/flags/${key}`)).json.value);
+  return values;
+}
+
 async function withClockError(planet: Planet, offMs: number, work: () => Promise<unknown>): Promise<void> {
   planet.hubs.clockErrorMs = offMs;
   vi.setSystemTime(Date.now() + offMs);
@@ -100,6 +106,32 @@ describe.each([
     expect((await edge(`/api/flags/${keys[9]}`)).json.value).toBe("new");
   });
 
+  test("ROUTE-101: the stored copy takes in all flags of an isolate's only visit", async () => {
+    const planet = await start(settings);
+    const keys = ["a/x", "b/x", "c/x"];
+    for (const key of keys) await setFlag(planet, "on", key);
+    await planet.pass(2_000);
+    const edge = planet.isolate();
+    for (const key of keys) await edge(`/api/flags/${key}`).then(() => planet.pass(100));
+    await planet.pass(3_000);
+    expect(await inOutage(planet, (at) => readAll(at, keys))).toEqual(["on", "on", "on"]);
+  });
+
+  test("ROUTE-99: an isolate that has asked a lagging hub stores no older flag", async () => {
+    const planet = await start(settings);
+    planet.hubs.world.isCut = (a, b) => a === "hub-2" || b === "hub-2";
+    await setFlag(planet, "yes");
+    await planet.pass(100).then(() => planet.isolate()(FLAG));
+    await planet.pass(100);
+    planet.cache.clear();
+    planet.outages.set("east", "fail");
+    const lagging = planet.isolate();
+    expect((await lagging(FLAG)).json.value).toBe("no");
+    await planet.pass(200);
+    expect((await lagging(FLAG)).json.value).toBe("yes");
+    expect(await inOutage(planet, (at) => readAll(at, ["closed"]))).toEqual(["yes"]);
+  });
+
   test.each([
     ["absent", null],
     ["existing", "on"],
@@ -110,11 +142,6 @@ describe.each([
     for (const key of value ? [...used, ...typed] : used) await setFlag(planet, "on", key);
     await planet.pass(2_000);
     const edge = planet.isolate();
-    const readAll = async (at: typeof edge, keys: string[]) => {
-      const values = [];
-      for (const key of keys) values.push((await at(`/api/flags/${key}`)).json.value);
-      return values;
-    };
     await readAll(edge, [...used, ...used]);
     const [calls, startedAt] = [planet.calls.length, Date.now()];
     expect(await readAll(edge, typed)).toEqual(typed.map(() => value));
@@ -180,6 +207,37 @@ test("ROUTE-99: a copy from before a rewind undoes no revocation from after it",
   for (const [url, bytes] of cached) planet.cache.set(url, bytes);
   await planet.pass(20_000);
   expect((await edge(ROUTE, { as: "bob" })).status).toBe(401);
+});
+
+test("ROUTE-99: the stored copy drops the rules that rewound hubs have lost", async () => {
+  const planet = await start(PACED);
+  const apply = (key: string) => {
+    const clusters = [{ id: "a", endpoints: [{ url: "https://a.example" }] }];
+    const services = [{ name: "app", clusters, request_headers: { "x-key": key } }];
+    return planet.isolate()("/api/sites/apply", { body: { declaration: { sites: [], services } } });
+  };
+  await apply("kept").then(() => planet.pass(2_000));
+  const rewind = planet.hubs.checkpoint();
+  await apply("lost").then(() => planet.pass(2_000));
+  rewind();
+  for (let seconds = 0; seconds < 270; seconds += 30) await planet.pass(30_000).then(() => runSchedule(planet));
+  expect(await inOutage(planet, async (edge) => (await edge("/proxy/app/")).status)).toBe(200);
+  const [, sent] = vi.mocked(fetch).mock.calls.findLast(([url]) => String(url).startsWith("https://a.example/")) ?? [];
+  expect(new Headers(sent?.headers).get("x-key")).toBe("kept");
+});
+
+test("ROUTE-101: the stored copy knows that a flag is still in use after hours, when a crawler comes", async () => {
+  const planet = await start(PACED);
+  const typed = Array.from({ length: MAX_FLAGS + 10 }, (_, i) => `tenant-${i}/closed`);
+  for (const key of typed) await setFlag(planet, "on", key);
+  const busy = planet.isolate();
+  for (let visit = 0; visit < 40; visit++) {
+    await readAll(busy, ["closed", "closed", "closed"]);
+    await planet.pass(120_000);
+  }
+  planet.cache.clear();
+  await readAll(planet.isolate(), typed).then(() => planet.pass(20_000));
+  expect(await inOutage(planet, (at) => readAll(at, ["closed"]))).toEqual(["no"]);
 });
 
 test("ROUTE-101: a folder's answer has its eventual keys, and says nothing about subfolders or long values", async () => {

@@ -33,6 +33,8 @@ export interface ListedService {
   readonly name: string;
   /** When an edge has last routed to it, within some hours. It is 0 if that is unknown. */
   readonly used_at: Millis;
+  /** Whether an isolate has routed to it several times since it was last idle. */
+  readonly is_regular: boolean;
   /** The digest of its clusters. Null if they did not fit. */
   readonly essence: string | null;
 }

@@ -19,6 +19,7 @@ import { isolateLog } from "../../base/telemetry/index.ts";
 import { callPeer, type Peer } from "../hub-client/peer-call.ts";
 import { type Copy, type ListedService, redated, stampOf } from "./copy.ts";
 import { type CopyStatus, describeCopy } from "./copy-status.ts";
+import { REGULAR_READS } from "./flag-places.ts";
 import type { Replica } from "./replica.ts";
 import { EMPTY_SYNC, type HubClient, type Sources } from "./sources.ts";
 import {
@@ -58,8 +59,9 @@ export class EdgeCopies {
   readonly #entry: CacheEntry;
   readonly #stored = new StoredCopy<Copy>();
   readonly #shared = new SharedCopy<Copy>();
-  /** The flags, and the services of a large catalog, that this isolate had in use when it last compared. */
-  #inUse: ReadonlySet<string> = new Set();
+  /** What this isolate had in use when it last compared. */
+  #compared: ReadonlySet<string> = new Set();
+  /** It lies in the future while a comparison waits for its turn. */
   #comparedAt: Millis = -Infinity;
   #tooLargeAt: Millis = -Infinity;
   #status: { readonly at: Millis; readonly value: CopyStatus | null } = { at: -Infinity, value: null };
@@ -113,18 +115,40 @@ export class EdgeCopies {
 
   /** Brings the stored copy up to date if the replica differs from it. */
   async keep(client: HubClient, isCrowded: boolean): Promise<void> {
-    const [store, replica, now] = [this.#store, this.#replica, Date.now()];
-    const { held, catalog, flags } = replica;
-    if (!store || !held?.synced || catalog.cutOffSince !== null) return;
-    if (Math.abs(now - this.#comparedAt) < COMPARE_EVERY_MS) return;
-    this.#comparedAt = now;
-    const isLarge = !held.mirror.isWhole || needsParts(held.mirror);
-    const inUse = new Set([...flags.inUse, ...(isLarge ? catalog.used.keys() : [])]);
-    // Few isolates see the first use of a flag or service, and a quiet one would not be back after a wait.
-    const spreadMs = [...inUse].every((name) => this.#inUse.has(name)) ? store.spreadMs : 0;
-    this.#inUse = inUse;
-    const update = isLarge ? this.#updateOfPart(held.mirror, store, client, isCrowded) : updateOf(replica);
-    await logged(this.#stored.keep(update, { ...store, spreadMs }, now));
+    const [store, replica] = [this.#store, this.#replica];
+    if (!store || !(await this.#mayCompare())) return;
+    const { held, catalog } = replica;
+    if (!held?.synced || catalog.cutOffSince !== null) return;
+    const spreadMs = this.#hasNewUse ? 0 : store.spreadMs;
+    this.#compared = new Set(this.#inUse);
+    const update = this.#isLarge ? this.#updateOfPart(held.mirror, store, client, isCrowded) : updateOf(replica);
+    await logged(this.#stored.keep(update, { ...store, spreadMs }, Date.now()));
+  }
+
+  /** Takes the next turn, and waits for it after a new use. */
+  async #mayCompare(): Promise<boolean> {
+    const sinceMs = Date.now() - this.#comparedAt;
+    const waitMs = Math.abs(sinceMs) > COMPARE_EVERY_MS ? 0 : COMPARE_EVERY_MS - sinceMs;
+    if (waitMs > 0 && (sinceMs < 0 || !this.#hasNewUse)) return false;
+    this.#comparedAt = Date.now() + waitMs;
+    if (waitMs > 0) await sleep(waitMs);
+    return true;
+  }
+
+  get #isLarge(): boolean {
+    const mirror = this.#replica.held?.mirror;
+    return mirror !== undefined && (!mirror.isWhole || needsParts(mirror));
+  }
+
+  /** The flags, and the services of a large catalog, that this isolate's clients use. */
+  get #inUse(): string[] {
+    const { flags, catalog } = this.#replica;
+    return [...flags.inUse, ...(this.#isLarge ? catalog.used.keys() : [])];
+  }
+
+  /** Few isolates see the first use of a flag or service, and a quiet one would not be back after a pause. */
+  get #hasNewUse(): boolean {
+    return this.#inUse.some((name) => !this.#compared.has(name));
   }
 
   /** The isolates of a large catalog hold different parts of it. One that finds its part outdated has a hub send them all. */
@@ -136,7 +160,10 @@ export class EdgeCopies {
     return {
       learn: (stored) => replica.takeKeys(redated(stored)),
       essence: () =>
-        digestOf([replica.essenceOfRest(), ...Array.from(used.keys(), (name) => essenceOfService(mirror, name))]),
+        digestOf([
+          replica.essenceOfRest(),
+          ...Array.from(used, ([name, { reads = 0 }]) => `${reads >= REGULAR_READS} ${essenceOfService(mirror, name)}`),
+        ]),
       // Many isolates see each change of a cluster, and each attempt costs a hub a snapshot.
       mayWait: (stored) => hasRest(stored) && Math.abs(Date.now() - stored.asked_at) < store.spreadMs,
       replace: async (stored) => {

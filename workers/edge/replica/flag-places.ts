@@ -3,6 +3,8 @@ import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 
 /** The places for flags that have a value. Absent ones have as many of their own, so made-up names displace no value. */
 export const MAX_FLAGS = 128;
+/** A flag or a service with this many reads is more than a visitor's whim. */
+export const REGULAR_READS = 8;
 /** A read counts half after this time. */
 const HALF_LIFE_MS: DurationMs = 900_000;
 /** With this limit, a flag that was very busy gives way less than two hours after its last read. */

@@ -18,6 +18,7 @@ import {
 import { sharedCluster } from "../../../hub-core/catalog/registry/records/shared-rumors.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { isolateLog } from "../../base/telemetry/index.ts";
+import { afterRead, type Use } from "./flag-places.ts";
 
 /** Every sync names the services of a partial mirror. An isolate that is asked for more takes the whole catalog. */
 const MAX_SERVICES = 128;
@@ -48,8 +49,8 @@ export class FollowedCatalog {
   #copyStep = -1;
   /** The first services that callers have named, whether or not they exist. */
   readonly #services = new Set<string>();
-  /** When callers have last named each of those, and each further one that exists. */
-  readonly #usedAt = new BoundedMap<string, Millis>(MAX_SERVICES + MAX_USED_SERVICES);
+  /** How callers have used each of those, and each further one that may exist. */
+  readonly #uses = new BoundedMap<string, Use>(MAX_SERVICES + MAX_USED_SERVICES);
   #needsWhole = false;
   #synced = false;
   #hasConsul = false;
@@ -126,13 +127,15 @@ export class FollowedCatalog {
   need(service?: string): void {
     if (service !== undefined && this.#services.size < MAX_SERVICES) this.#services.add(service);
     else this.#needsWhole ||= service === undefined || !this.#services.has(service);
-    if (service !== undefined && (this.#services.has(service) || this.#usedAt.has(service) || this.#isOffered(service)))
-      this.#usedAt.set(service, Date.now());
+    if (service === undefined) return;
+    const [use, now] = [this.#uses.get(service), Date.now()];
+    if (use || this.#services.has(service) || !this.mirror?.covers(service) || this.#isOffered(service))
+      this.#uses.set(service, afterRead(use ?? { usedAt: now, reads: 0 }, now));
   }
 
-  /** When callers have last named each service that has clusters. */
-  get used(): Map<string, Millis> {
-    return new Map([...this.#usedAt].filter(([service]) => this.#isOffered(service)));
+  /** How callers have used each service that has clusters. */
+  get used(): Map<string, Use> {
+    return new Map([...this.#uses].filter(([service]) => this.#isOffered(service)));
   }
 
   #isOffered(service: string): boolean {

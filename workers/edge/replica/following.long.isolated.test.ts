@@ -223,7 +223,7 @@ describe("the stored copy", () => {
     const edge = planet.isolate();
     for (let i = 0; i < MAX_FLAGS; i++) await edge(`/api/flags/users/${i}/beta`);
     await edge(FLAG);
-    for (let i = 0; i < 10; i++) await planet.pass(4_000).then(() => edge(FLAG));
+    for (let i = 0; i < 20; i++) await planet.pass(4_000).then(() => edge(FLAG));
     const { writes } = planet;
     for (let i = 0; i < 5; i++) await planet.isolate()(`/api/flags/users/new-${i}/beta`);
     expect(planet.writes).toBe(writes);

@@ -1,7 +1,8 @@
 /** The keys that clients read as flags, here or at the isolates whose copies this one has read. */
 import { BoundedMap } from "../../../hub-core/base/bounded-map.ts";
+import { STRONG } from "../../../hub-core/base/flags.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import { afterRead, displacedBy, greaterUse, MAX_FLAGS, type Use } from "./flag-places.ts";
+import { afterRead, displacedBy, greaterUse, MAX_FLAGS, REGULAR_READS, type Use } from "./flag-places.ts";
 import type { SyncAnswer } from "./json-answer.ts";
 import type { Wanted } from "./reports.ts";
 import { type SentFlag, Surroundings } from "./surroundings.ts";
@@ -9,8 +10,8 @@ import { type SentFlag, Surroundings } from "./surroundings.ts";
 /** The rest of a minute is for the client's own copy of a flag. */
 export const MAX_FLAG_AGE_MS: DurationMs = 45_000;
 const MAX_UNPLACED = 1_024;
-/** An absent flag with this many reads is more than a visitor's whim. */
-const REGULAR_READS = 8;
+/** The stored copy learns this often that a flag is still in use. */
+const USE_NOTED_EVERY_MS: DurationMs = 1_800_000;
 
 export interface FlagValue {
   /** Null if the key is absent. */
@@ -58,11 +59,12 @@ export class HeldFlags {
 
   /** Once their places are taken, absent keys come and go, which is not worth a write. */
   get essence(): string[] {
-    const isLasting = ({ value, reads = 0 }: Flag): boolean =>
-      Boolean(value?.json) || this.#absent.size < MAX_FLAGS || reads >= REGULAR_READS;
-    return this.all
-      .flatMap((flag) => (flag.version !== null && isLasting(flag) ? `${flag.key} ${flag.version}` : []))
-      .sort();
+    const essenceOf = ({ key, version, value, usedAt, reads = 0 }: Flag): string | [] => {
+      if (version === null) return [];
+      if (reads >= REGULAR_READS) return `${key} ${version} ${Math.floor(usedAt / USE_NOTED_EVERY_MS)}`;
+      return value?.json || this.#absent.size < MAX_FLAGS ? `${key} ${version}` : [];
+    };
+    return this.all.flatMap(essenceOf).sort();
   }
 
   get(key: string): Flag | undefined {
@@ -123,14 +125,16 @@ export class HeldFlags {
   }
 
   /**
-   * Takes the flags of a copy. Unless it `isLater`, it changes no value. Its flags get their places first, so that all
-   * isolates come to the same ones, and stop writing.
+   * Takes the flags of a copy. Unless it `isLater`, it changes no value. If it `knowsMore` than the hub that has answered
+   * since, its strong keys win although they were heard earlier. Its flags get their places first, so that all isolates
+   * come to the same ones, and stop writing.
    */
-  take(flags: readonly Flag[], isLater: boolean): void {
+  take(flags: readonly Flag[], isLater: boolean, knowsMore = false): void {
     const now = Date.now();
     const merged = flags.map((flag): Flag => {
       const held = this.get(flag.key) ?? flag;
-      const isNewer = held.version === null ? flag.version !== null : isLater && supersedes(flag, held, now);
+      const wins = (isLater && supersedes(flag, held, now)) || (knowsMore && differsInLog(flag, held));
+      const isNewer = flag.version !== null && (held.version === null || wins);
       return { ...(isNewer ? flag : held), ...greaterUse(held, flag) };
     });
     const keys = new Set(flags.map(({ key }) => key));
@@ -190,5 +194,10 @@ function answered(flag: Flag, sent: SentFlag | undefined, askedAt: Millis): Flag
 function supersedes(flag: Flag, held: Flag, now: Millis): boolean {
   const at = ({ value, askedAt }: Flag): Millis =>
     flag.version === held.version ? askedAt : (value?.heardAt ?? askedAt);
-  return flag.version !== null && (at(flag) >= at(held) || at(held) > now);
+  return at(flag) >= at(held) || at(held) > now;
+}
+
+/** The log orders only strong keys. */
+function differsInLog(flag: Flag, held: Flag): boolean {
+  return flag.version !== held.version && [flag, held].some(({ version }) => version?.endsWith(STRONG));
 }

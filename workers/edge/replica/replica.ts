@@ -5,7 +5,7 @@ import type { Progress } from "../../../hub-core/base/wire/progress.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { MAX_LEAD, toStoredMirror } from "../../../hub-core/catalog/mirror/index.ts";
 import { digestOf, essenceOf } from "../../base/following/essence.ts";
-import { isOfOtherLog, leadOf, type Stamp, timeBetween, VALUES_LAG_MS } from "../../base/following/order.ts";
+import { isOfOtherLog, leadOf, outlasts, type Stamp, timeBetween, VALUES_LAG_MS } from "../../base/following/order.ts";
 import { type Copy, inPast, originOf, stampOf, united, withFlagTimes } from "./copy.ts";
 import { FollowedCatalog } from "./followed-catalog.ts";
 import { type Held, HeldCatalog } from "./held-catalog.ts";
@@ -89,10 +89,7 @@ export class Replica {
     apply: (catalog: NonNullable<SyncAnswer["catalog"]>) => boolean,
   ): boolean {
     const { catalog } = answer;
-    if (!isBehind || !this.held) {
-      this.feature?.receive(answer);
-      this.rulesProgress = answer.progress;
-    }
+    if (!isBehind || !this.held) this.#takeRules(answer);
     this.fingerprint = catalog?.revocations;
     if (!catalog) return true;
     if (!apply(catalog)) return false;
@@ -101,11 +98,17 @@ export class Replica {
     return true;
   }
 
+  #takeRules(answer: SyncAnswer): void {
+    this.feature?.receive(answer);
+    this.rulesProgress = answer.progress;
+  }
+
   /** Takes the revocations and the flags of a copy, as far as they are newer. */
   takeKeys(copy: Copy): void {
     const [stamp, origin, own, now] = [stampOf(copy), originOf(copy), this.revoked.origin, Date.now()];
     if (!this.#logged || timeBetween(this.stamp, stamp, now) > 0) this.#enterLog(stamp);
     const isAhead = (leadOf(own?.progress, origin.progress) ?? 0) > 0;
+    const knowsMore = own !== null && isAhead && !outlasts(own, origin, VALUES_LAG_MS);
     const follows = own !== null && timeBetween(own, origin, now) >= 0;
     const isLater = !own || (!this.revoked.isAheadOfCopy(origin, VALUES_LAG_MS) && (isAhead || follows));
     // The writer's clock may be wrong. But if its answer followed ours, the flags in that answer are at least as new.
@@ -114,7 +117,10 @@ export class Replica {
     this.flags.take(
       flags.map((flag) => withFlagTimes(flag, (at) => Math.max(inPast(at, now), earliest(at)))),
       isLater,
+      knowsMore,
     );
+    // This isolate has asked a hub that lags, and must not store its older rules.
+    if (knowsMore && !follows) this.#takeRules(fromJson(copy.answer));
     this.revoked.takeCopy(copy.answer, origin, copy.listed_at);
   }
 

@@ -49,7 +49,7 @@ export class ServiceState implements FeatureState {
   }
 
   get essence(): string {
-    return ejectionsIn(this.findings);
+    return `${this.rules?.digest} ${ejectionsIn(this.findings)}`;
   }
 
   outgoing(withReports: boolean): SyncFields {
