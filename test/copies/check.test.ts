@@ -195,7 +195,7 @@ const SAMPLES: readonly [title: string, Rule, broken: Partial<History>, kept: Pa
     { readings: waited("a/x", "a/y") },
     { readings: waited("a/x", "b/y") },
   ],
-  ["a call for each name", "unbounded calls", flooded(121, 0), flooded(120, 0)],
+  ["a call for each name", "unbounded calls", flooded(141, 0), flooded(140, 0)],
   ["many writes for many names", "unbounded writes", flooded(0, 4), flooded(0, 3)],
 ];
 

@@ -149,6 +149,7 @@ export class Faults {
       at: now(),
       detail: `${detail}${replaces ? ", isolates are new" : ""}`,
       affectsKv: kind !== "the cache",
+      isToRelease: kind === "the form",
     });
   }
 

@@ -50,6 +50,8 @@ export interface Rollback {
   readonly at: number;
   readonly detail: string;
   readonly affectsKv: boolean;
+  /** The copies have the form of 0.5.0, which does not say since when hubs have had a lower revision. */
+  readonly isToRelease?: boolean;
 }
 
 export interface ClockStep {

@@ -46,12 +46,16 @@ export function versionsOf({ changes }: History, item: Item): Version[] {
 }
 
 /** The time from which edges must follow the hubs again. */
-export function recoveredAt({ greatestAgeMs }: History, { kind, settled }: HubFault, item: Answer): number {
+export function recoveredAt({ greatestAgeMs, rollbacks }: History, { kind, settled }: HubFault, item: Answer): number {
   const catalogMs = greatestAgeMs[item.kind === "site" ? "site" : "route"];
+  const lostUntil = rollbacks.reduce(
+    (until, { at, isToRelease }) => (isToRelease && at > settled && at < until ? at + REWIND_MS : until),
+    settled + REWIND_MS,
+  );
   // An edge keeps a lost revocation for the whole five minutes, so the age of its list comes on top.
   const mayLoseRevocation = item.value === "revoked" && (kind === "rewind" || kind === "redeployment");
-  if (mayLoseRevocation) return settled + REWIND_MS + greatestAgeMs.token;
-  if (kind === "rewind" && item.kind !== "token" && item.kind !== "route") return settled + REWIND_MS;
+  if (mayLoseRevocation) return lostUntil + greatestAgeMs.token;
+  if (kind === "rewind" && item.kind !== "token" && item.kind !== "route") return lostUntil;
   return settled + (kind === "all hubs out" ? Math.max(catalogMs, AFTER_OUTAGE_MS) : catalogMs);
 }
 

@@ -1,5 +1,8 @@
 import { expect, test } from "vitest";
+import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { fromStoredSlice, toStoredSlice } from "../../hub-core/catalog/mirror/index.ts";
 import type { FeedAnswer } from "../../hub-core/services/store/feed.ts";
+import { TestRegion } from "./region.test-helper.ts";
 import { completed } from "./snapshot.ts";
 
 const answerWith = (sections: FeedAnswer["sections"]): FeedAnswer => ({ rules: [], sections }) as unknown as FeedAnswer;
@@ -8,4 +11,21 @@ test("a section that occurs twice keeps its items through later updates, so that
   const first = completed(answerWith([{ digest: "a", items: "AA==" }, { digest: "a" }]), null);
   const second = completed(answerWith([{ digest: "a" }, { digest: "a" }]), first);
   expect(second.sections[0]).toEqual({ digest: "a", items: "AA==" });
+});
+
+test("ROUTE-99: an isolate that began with an older stored copy takes the clusters of one that began with a newer one", () => {
+  const region = new TestRegion();
+  region.apply([], [{ name: "web" }]);
+  const restoredWith = (url: string) => {
+    region.put("a", url, ["web"]);
+    const answer = region.answer({
+      protocol_version: NEWEST_VERSION,
+      rules_digest: null,
+      digests: [],
+      unreachable: [],
+    });
+    return fromStoredSlice(toStoredSlice(completed(answer, null)));
+  };
+  const [older, newer] = [restoredWith("https://old.example"), restoredWith("https://new.example")];
+  expect(atob(completed(newer, older).sections[0]?.items ?? "")).toContain("new.example");
 });

@@ -6,6 +6,7 @@ import { NEWEST_VERSION, RELEASED_VERSION } from "../../base/wire/versions.ts";
 import { decodeItems, encodeItems, type Item, latencyItem, linksItem } from "./items.ts";
 import type { Mirror } from "./mirror.ts";
 import type { MirrorAnswer } from "./mirror-source.ts";
+import { fingerprintOf } from "./sketch.ts";
 import { bytesOf, piecesOf, type SliceUpdate } from "./slice-updates.ts";
 
 /** Repeats the clusters that lose fields in the stored version. The previous release ignores it. */
@@ -82,6 +83,8 @@ export function fromStoredSlice<Slice extends StoredSlice>(stored: Slice): Slice
 }
 
 function withItems<Slice extends SliceUpdate>(slice: Slice, items: Iterable<Item>, protocol_version: number): Slice {
-  const section = { digest: `stored-${protocol_version}`, items: btoa(binaryOf(encodeItems(items, protocol_version))) };
+  const binary = binaryOf(encodeItems(items, protocol_version));
+  // Sections with one digest are taken to be the same.
+  const section = { digest: `stored-${fingerprintOf(binary, protocol_version)}`, items: btoa(binary) };
   return { ...slice, protocol_version, sections: [section] };
 }

@@ -213,7 +213,7 @@ test("ROUTE-99: the stored copy drops the rules that rewound hubs have lost", as
   const planet = await start(PACED);
   const apply = (key: string) => {
     const clusters = [{ id: "a", endpoints: [{ url: "https://a.example" }] }];
-    const services = [{ name: "app", clusters, request_headers: { "x-key": key } }];
+    const services = [{ name: "app", clusters, public: true, request_headers: { "x-key": key } }];
     return planet.isolate()("/api/sites/apply", { body: { declaration: { sites: [], services } } });
   };
   await apply("kept").then(() => planet.pass(2_000));
