@@ -218,12 +218,19 @@ test("ROUTE-99: the stored copy drops the rules that rewound hubs have lost", as
   };
   await apply("kept").then(() => planet.pass(2_000));
   const rewind = planet.hubs.checkpoint();
+  for (let i = 0; i < 30; i++) await setFlag(planet, "yes");
   await apply("lost").then(() => planet.pass(2_000));
+  await runSchedule(planet);
   rewind();
-  for (let seconds = 0; seconds < 270; seconds += 30) await planet.pass(30_000).then(() => runSchedule(planet));
-  expect(await inOutage(planet, async (edge) => (await edge("/proxy/app/")).status)).toBe(200);
-  const [, sent] = vi.mocked(fetch).mock.calls.findLast(([url]) => String(url).startsWith("https://a.example/")) ?? [];
-  expect(new Headers(sent?.headers).get("x-key")).toBe("kept");
+  const storedAfter = async (seconds: number) => {
+    await planet.pass(seconds * 1_000).then(() => runSchedule(planet));
+    expect(await inOutage(planet, async (edge) => (await edge("/proxy/app/")).status)).toBe(200);
+    const [, sent] =
+      vi.mocked(fetch).mock.calls.findLast(([url]) => String(url).startsWith("https://a.example/")) ?? [];
+    return new Headers(sent?.headers).get("x-key");
+  };
+  // At first, the hubs may only lag.
+  expect([await storedAfter(60), await storedAfter(210)]).toEqual(["lost", "kept"]);
 });
 
 test("ROUTE-101: the stored copy knows that a flag is still in use after hours, when a crawler comes", async () => {

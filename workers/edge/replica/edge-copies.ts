@@ -211,7 +211,11 @@ export class EdgeCopies {
     const stored = await logged(this.#readStored());
     const replica = this.#newReplica();
     replica.flags.take(this.#replica.flags.all, false);
-    if (stored) replica.takeKeys(stored);
+    if (stored) {
+      // The hub that answers may lag.
+      replica.takeKeys(stored);
+      replica.takeRules(stored);
+    }
     const ranked = rankServices(stored, this.#replica.catalog.used, Date.now());
     const services = ranked.map(({ name }) => name);
     const only = { services, added: services, standing: null, ranks: ranked.map(({ rank }) => rank) };

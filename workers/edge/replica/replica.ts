@@ -89,13 +89,17 @@ export class Replica {
     apply: (catalog: NonNullable<SyncAnswer["catalog"]>) => boolean,
   ): boolean {
     const { catalog } = answer;
-    if (!isBehind || !this.held) this.#takeRules(answer);
+    if (!isBehind || !(this.held || this.rulesProgress)) this.#takeRules(answer);
     this.fingerprint = catalog?.revocations;
     if (!catalog) return true;
     if (!apply(catalog)) return false;
     this.#progress = progress && { ...progress, log: this.#logged?.log ?? null };
     this.#routing.noteSync(askedAt);
     return true;
+  }
+
+  takeRules({ answer }: Copy): void {
+    this.#takeRules(fromJson(answer));
   }
 
   #takeRules(answer: SyncAnswer): void {
@@ -120,7 +124,7 @@ export class Replica {
       knowsMore,
     );
     // This isolate has asked a hub that lags, and must not store its older rules.
-    if (knowsMore && !follows) this.#takeRules(fromJson(copy.answer));
+    if (knowsMore && !follows) this.takeRules(copy);
     this.revoked.takeCopy(copy.answer, origin, copy.listed_at);
   }
 
