@@ -44,6 +44,8 @@ export interface Violation {
 const CALLS_PER_SECOND = 4;
 /** LIMITS.md: that rate holds after a burst. */
 const BURST = 20;
+/** LIMITS.md: an isolate that is asked for more services loads the whole catalog instead. */
+const LOADED_SERVICES = 128;
 /** A request of a quiet isolate can cause a sync, a wider one, a read at a hub and a report. */
 const CALLS_PER_REQUEST = 4;
 /** LIMITS.md: a busy isolate writes the stored copy within about 30 s, after a pause of random length. */
@@ -142,7 +144,8 @@ function excess(history: History, flood: Flood): Violation[] {
   );
   const requests = Array.from(Map.groupBy(near, ({ isolate }) => isolate).values(), ({ length }) => length);
   const sum = (bound: (count: number) => number): number => requests.reduce((all, count) => all + bound(count), 0);
-  const calls = sum((count) => Math.min(count * CALLS_PER_REQUEST, BURST + (CALLS_PER_SECOND * (end - start)) / 1_000));
+  const burst = BURST + (flood.loadsServices ? LOADED_SERVICES : 0);
+  const calls = sum((count) => Math.min(count * CALLS_PER_REQUEST, burst + (CALLS_PER_SECOND * (end - start)) / 1_000));
   const writes = sum((count) => Math.min(count, 1 + (end - start) / MEAN_WRITE_PAUSE_MS));
   return [
     ...(hubCalls > calls ? [{ rule: "unbounded calls", flood } as const] : []),

@@ -72,6 +72,8 @@ export interface Flood {
   readonly dataCentre: string;
   readonly start: number;
   end: number;
+  /** Whether the names are those of services, and the catalog is so large that isolates load each service by itself. */
+  readonly loadsServices?: boolean;
   hubCalls: number;
   kvWrites: number;
 }

@@ -96,6 +96,7 @@ export class Visitors {
       dataCentre: machine.place.colo ?? "",
       start: now(),
       end: Infinity,
+      loadsServices: this.usesFleet && nameOf(0).kind === "route",
       hubCalls: 0,
       kvWrites: 0,
     };
