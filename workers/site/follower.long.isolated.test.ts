@@ -540,3 +540,29 @@ test("ROUTE-95: the clusters of a missing hub remain last resorts, until the hub
   region.missingHubs = undefined;
   expect(await readAfterRemoving()).toContain("Back soon");
 });
+
+test("ROUTE-99: a shared copy whose writer's clock was ahead replaces no later catalog", async () => {
+  const world = new World();
+  const { region } = world;
+  const answer = region.answer.bind(region);
+  let aheadMs = 60_000;
+  region.pace = { wait_ms: 0, freshness_ms: 15_000 };
+  region.answer = (request) => ({
+    ...answer(request),
+    progress: { is_current: true, log: { id: 1, revision: 1 }, at: Date.now() - aheadMs },
+  });
+  await world.visit().then(() => world.pass(1_000));
+  const written = [...world.cache];
+  expect(written).toHaveLength(1);
+  vi.setSystemTime(Date.now() - aheadMs);
+  aheadMs = 0;
+  region.catalog.removeCluster("a").removeCluster("b");
+  world.put("c");
+  world.cache.clear();
+  world.copy.value = null;
+  world.restart();
+  expect(await world.read()).toBe("c");
+  await world.pass(62_000);
+  for (const [url, bytes] of written) world.cache.set(url, bytes);
+  expect(await world.read()).toBe("c");
+});

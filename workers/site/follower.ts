@@ -265,6 +265,8 @@ export class Follower {
       if (unansweredAt > (this.#unansweredAt ?? this.#catalog?.snapshot.asked_at ?? 0))
         this.#unansweredAt = unansweredAt;
       if (!this.#pace.accepts(timingOf(shared, env), Date.now())) return false;
+      // The clock of its writer may have been ahead (ROUTE-99).
+      if ((shared.progress?.at ?? Infinity) < (this.#catalog?.snapshot.progress?.at ?? 0)) return false;
       if (unansweredAt === 0) this.#unansweredAt = null;
       this.#take(completed(shared, this.#catalog?.snapshot ?? null), env);
       this.#pace.follow(timingOf(shared, env));
