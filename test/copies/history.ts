@@ -1,4 +1,4 @@
-/** What operators did, what went wrong, and what visitors got. Times are in milliseconds, on a clock that is right. */
+/** The record of changes, faults and answers. Times are in milliseconds of the simulation, without clock errors. */
 
 export type ItemKind = "route" | "flag" | "token" | "site";
 

@@ -1,4 +1,4 @@
-/** What the operator, the visitors and the faults of one history share. */
+/** The state that the operator, the visitors and the faults of one history share. */
 import type { Federation } from "../../hub-core/base/config/index.ts";
 import type { Random } from "../../hub-core/base/random.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";

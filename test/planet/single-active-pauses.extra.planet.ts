@@ -13,7 +13,7 @@ import { PATIENCE_MS } from "./questions.ts";
 import { activeOf, type Entrance, TOPOLOGY, write } from "./single-active-lab.ts";
 import { listen } from "./site-lab.ts";
 
-/** What the old cluster has received. */
+/** The traffic that the old cluster has received. */
 const received: string[] = [];
 const held: ServerResponse[] = [];
 const old = createServer(({ method, url }, response) => {

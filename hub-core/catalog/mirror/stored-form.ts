@@ -40,7 +40,7 @@ export function toUnitedMirror(later: Mirror, earlier: Mirror): MirrorAnswer {
   const isAdded = (item: Item): boolean =>
     item.kind === "hub" || (item.kind === "cluster" && !item.record.services.some(({ name }) => later.covers(name)));
   const services = later.covered && earlier.covered && [...new Set([...later.covered, ...earlier.covered])];
-  // Of two items with the same name, the second one counts.
+  // An item of `later` replaces an item of `earlier` with the same name.
   return { ...snapshotOf(later, [...itemsOf(earlier).filter(isAdded), ...itemsOf(later)], services), version: 0 };
 }
 

@@ -59,7 +59,7 @@ export class EdgeCopies {
   readonly #entry: CacheEntry;
   readonly #stored = new StoredCopy<Copy>();
   readonly #shared = new SharedCopy<Copy>();
-  /** What this isolate had in use when it last compared. */
+  /** The flags and services that were in use at the last comparison with the stored copy. */
   #compared: ReadonlySet<string> = new Set();
   /** It lies in the future while a comparison waits for its turn. */
   #comparedAt: Millis = -Infinity;

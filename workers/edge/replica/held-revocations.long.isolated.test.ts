@@ -50,7 +50,7 @@ class Isolate {
     return Promise.resolve(handle(new Request(`https://edge.example${path}`, { ...init, headers }), this.#env, ctx));
   }
 
-  /** What the edge does after it has answered a request that began earlier. */
+  /** Plans the next sync, as the edge does at the end of a request. */
   endRequest(): void {
     isolateOf(this.#env).sync.reportSoon({ hubs: {}, keep: () => undefined } as never);
   }
