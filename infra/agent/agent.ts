@@ -28,6 +28,7 @@ import { flagsIn, remedyOf } from "../base/remedy.ts";
 import { type Answer, type Closing, HubSocket, REPLACED, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 import { awaitedOf, hasChanged, type Probe, type Report, reportOf, thresholdIn, withHealth } from "./probe.ts";
+import { PAUSE_MS } from "./process-pause.ts";
 import { type Round, ServiceChecks } from "./service-checks.ts";
 import { SiteHosts } from "./site-hosts.ts";
 import { SpareHeartbeats } from "./spare-heartbeats.ts";
@@ -248,12 +249,12 @@ export class Agent implements AgentPart {
     try {
       const report = this.#reportOf(await this.#probe());
       if (await this.#isOvertaken(socket)) return null;
-      const isRegistered = await this.#register(socket, report).catch((error: unknown) => {
+      const told = await this.#register(socket, report).catch((error: unknown) => {
         // A hub that has left accepts each socket and closes it at once, so its edge counts as failed.
         if (error instanceof SocketClosed) this.#failed();
         throw error;
       });
-      if (isRegistered) await this.#report(socket, report);
+      if (told) await this.#report(socket, told);
       return socket.closing;
     } finally {
       // On shutdown the socket is still needed to drain and deregister.
@@ -280,10 +281,11 @@ export class Agent implements AgentPart {
     let spokeAt = toldAt;
     const ended = AbortSignal.any([stop, socket.ended]);
     while ((await this.#checks.pause(ended)) && this.#isRegistered) {
-      const report = this.#reportOf(await this.#probe("scheduled"));
+      const found = this.#reportOf(await this.#probe("scheduled"));
       const now = steadyNow();
-      if (hasChanged(report, told) || now - toldAt >= beatMs) {
+      if (hasChanged(found, told) || now - toldAt >= beatMs) {
         if (await isSuperseded(this.#socketToken, this.#o.token)) return;
+        const report = await this.#renewed(found, now);
         const answer = await this.#heartbeat(socket, report);
         // Connecting and registering again would cost a busy hub more than the next heartbeat does.
         if (isBusy(answer)) continue;
@@ -308,6 +310,11 @@ export class Agent implements AgentPart {
   /** Runs the checks first, because their last results may be from before a pause (REG-145). */
   async #freshReport(): Promise<Report | null> {
     return this.#isRegistered && !this.#isDeclared ? this.#reportOf(await this.#probe("due")) : null;
+  }
+
+  /** Replaces a report that has waited for so long that it may be from before a pause (REG-145). */
+  async #renewed(report: Report, waitsSince: number): Promise<Report> {
+    return steadyNow() - waitsSince < PAUSE_MS ? report : this.#reportOf(await this.#probe("due"));
   }
 
   /** No request can reach a healthy service while its tunnel is closed. */
@@ -339,22 +346,26 @@ export class Agent implements AgentPart {
     return null;
   }
 
-  /** Registers with the present health, because a hub takes a registration as a sign of life. */
-  async #register(socket: HubSocket, report: Report): Promise<boolean> {
+  /**
+   * Registers with the present health, because a hub takes a registration as a sign of life. Returns the report of the
+   * first heartbeat, or null after a refusal.
+   */
+  async #register(socket: HubSocket, health: Report): Promise<Report | null> {
     const { file, log } = this.#o;
     const { redirects = 0 } = this.#sent ?? {};
-    const message = { cluster: withHealth(file.registration, report), redirects, reports_readiness: true };
+    const message = { cluster: withHealth(file.registration, health), redirects, reports_readiness: true };
+    const sentAt = steadyNow();
     const answer = await socket.ask("register", { ...message, registration: this.#identity });
     const mayOnlyPromote = !this.#tunnel && file.services.some(({ promote }) => promote !== undefined);
     this.#isDeclared = mayOnlyPromote && answer.body?.code === "cluster_declared";
-    if (this.#isDeclared) return false;
+    if (this.#isDeclared) return null;
     if (answer.status >= 400) {
       this.#refused(answer);
       // At the first registration, these statuses mean that the cluster file is wrong. Later they can pass, for example
       // when a wrong token is replaced.
       if (!this.#isFileAccepted && [400, 403, 409, 413, 422].includes(answer.status))
         throw new ProblemError(problemIn(answer));
-      return false;
+      return null;
     }
     this.#sent = null;
     this.#failures = 0;
@@ -363,6 +374,7 @@ export class Agent implements AgentPart {
     this.#spreadMs = Number(answer.body?.spread_ms ?? 0);
     this.#mayBeDrained ||= this.#instance.phase === "starting";
     this.#on({ type: "accepted", registration: answer.body?.registration as number | undefined });
+    const report = await this.#renewed(health, sentAt);
     const beat = await this.#heartbeat(socket, report);
     // At a hub of 0.3.0 or earlier, a start does not end the drain of the previous agent.
     if (this.#mayBeDrained && (socket.lacksIdentities || this.#identity === null)) await socket.ask("undrain");
@@ -374,7 +386,7 @@ export class Agent implements AgentPart {
     });
     log("registered", `${file.clusterId} is registered at ${hub}, by ${edge}`, { hub_id: hub, edge });
     if (beat.status >= 400) this.#refused(beat);
-    return beat.status < 400;
+    return beat.status < 400 ? report : null;
   }
 
   #refused(answer: Answer): void {

@@ -18,11 +18,12 @@ type Page = { readonly ms?: number; readonly status?: number; readonly in_flight
 const HUNG: Page = { ms: Infinity };
 let pages: Record<string, Page>;
 let open: Set<AbortSignal>;
+let onAsk: (type: string) => void;
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 
 beforeEach(() => {
   vi.useFakeTimers();
-  [pages, open] = [{}, new Set()];
+  [pages, open, onAsk] = [{}, new Set(), () => undefined];
   vi.spyOn(SiteHosts.prototype, "current").mockResolvedValue(new Map());
   vi.mocked(withConnection).mockImplementation((_url, _tls, _signal, use) => use({} as Socket));
   vi.mocked(requestOn).mockImplementation(async (_socket, url, _request, signal) => {
@@ -56,6 +57,7 @@ async function start({ threshold, timeout = "2s" }: { threshold?: number | undef
   const sent: string[] = [];
   const ask = async (type: string, report: Report): Promise<object> => {
     sent.push(type);
+    onAsk(type);
     if (type === "heartbeat") reports.push(report);
     return { status: 200, body: { registration: 1, unhealthy_threshold: threshold } };
   };
@@ -142,6 +144,57 @@ test("a slow check does not hold back the failure of another service", async () 
   pages.b = { status: 500 };
   await pass(1_200);
   expect([hasFailed("a"), hasFailed("b")]).toEqual([false, true]);
+});
+
+/** Lets time pass in which no timer runs, while the service `a` dies. */
+function pauseProcess(ms: number): void {
+  const now = performance.now.bind(performance);
+  performance.now = () => now() + ms;
+  pages.a = { ms: 150, status: 503 };
+}
+
+test.each([
+  ["between two checks", 0, 1_500],
+  ["while the agent waits for a check", 50, 1_020],
+  ["during a slow check", 800, 1_500],
+])("REG-145: after a pause %s, no report calls a dead service healthy", async (_, ms, pausedAfterMs) => {
+  const { reports } = await start();
+  pages.a = { ms };
+  await pass(pausedAfterMs);
+  pauseProcess(20_000);
+  reports.length = 0;
+  await pass(5_000);
+  expect(new Set(reports.map(({ services }) => services.a?.healthy))).toEqual(new Set([false]));
+});
+
+test("REG-145: after a pause during the registration, the first heartbeat has new results", async () => {
+  onAsk = (type) => type === "register" && pauseProcess(20_000);
+  const { reports } = await start();
+  expect(reports[0]?.services.a?.healthy).toBe(false);
+});
+
+test("an agent that stalls during every check still sends heartbeats", async () => {
+  const { reports } = await start();
+  const answer = vi.mocked(requestOn).getMockImplementation();
+  vi.mocked(requestOn).mockImplementation(async (...request) => {
+    pauseProcess(1_500);
+    await pause(10);
+    return answer(...request);
+  });
+  reports.length = 0;
+  await pass(5_000);
+  expect(reports.at(-1)?.services).toMatchObject({ a: { healthy: false }, b: { healthy: true } });
+});
+
+test("a slow check is not taken for a pause", async () => {
+  await start({ timeout: "10s" });
+  pages.a = { ms: 5_000 };
+  vi.mocked(requestOn).mockClear();
+  await pass(5_900);
+  expect(vi.mocked(requestOn).mock.calls.filter(([, url]) => url.endsWith("/a"))).toHaveLength(1);
+  pages.a = {};
+  await pass(2_000);
+  expect(vi.mocked(requestOn).mock.calls.filter(([, url]) => url.endsWith("/a"))).toHaveLength(2);
 });
 
 test("a drain does not take a tolerated time-out for an idle service", async () => {

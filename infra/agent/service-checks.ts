@@ -6,6 +6,7 @@ import type { ServiceHosts } from "../../hub-core/services/declaration/service-h
 import type { ClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import { within } from "../../lib/waits.ts";
 import { type Probe, ServiceProber } from "./probe.ts";
+import { PAUSE_MS, withoutPause } from "./process-pause.ts";
 
 /** As at a hub, a doubtful result is checked again after this time. */
 const RETRY_MS: DurationMs = 1_000;
@@ -68,24 +69,34 @@ export class ServiceChecks {
   }
 
   async read(round: Round, hosts?: ServiceHosts): Promise<readonly Probe[]> {
-    const [entries, now] = [this.#entries, steadyNow()];
-    for (const entry of entries) {
-      const keepsPace = round === "scheduled" || (round === "due" && entry.ownIntervalMs !== undefined);
-      if (!keepsPace || now >= entry.dueAt) entry.running ??= this.#run(entry, now, hosts);
-      entry.first ??= entry.running;
-    }
-    // Results from before a pause of this process must not vouch for a service (REG-145).
-    const isCurrent = round === "scheduled" && now - this.#readAt <= this.#file.intervalMs + FRESH_MS;
-    const waitMs = round === "complete" ? Infinity : isCurrent ? GATHER_MS : FRESH_MS;
-    await within(waitMs, Promise.all(entries.map(({ running }) => running)));
-    await Promise.all(entries.map(({ first }) => first));
+    const entries = this.#entries;
+    await withoutPause(() => this.#gather(entries, round, hosts));
     this.#readAt = steadyNow();
     if (round === "scheduled") this.#hasUnread = false;
     return entries.map(({ prober }) => prober.probe);
   }
 
-  async #run(entry: Entry, startedAt: number, hosts: ServiceHosts | undefined): Promise<void> {
-    await entry.prober.run(hosts);
+  /** Starts the checks of the round, and waits for the results that it needs. */
+  async #gather(entries: readonly Entry[], round: Round, hosts: ServiceHosts | undefined): Promise<void> {
+    const now = steadyNow();
+    for (const entry of entries) {
+      const keepsPace = round === "scheduled" || (round === "due" && entry.ownIntervalMs !== undefined);
+      if (!keepsPace || now >= entry.dueAt) entry.running ??= this.#run(entry, hosts);
+      entry.first ??= entry.running;
+    }
+    // Results from before a pause of this process must not vouch for a service (REG-145).
+    const isCurrent = round === "scheduled" && now - this.#readAt <= this.#file.intervalMs + PAUSE_MS;
+    const waitMs = round === "complete" ? Infinity : isCurrent ? GATHER_MS : FRESH_MS;
+    await within(waitMs, Promise.all(entries.map(({ running }) => running)));
+    await Promise.all(entries.map(({ first }) => first));
+  }
+
+  async #run(entry: Entry, hosts: ServiceHosts | undefined): Promise<void> {
+    let startedAt = 0;
+    await withoutPause(() => {
+      startedAt = steadyNow();
+      return entry.prober.run(hosts);
+    });
     const intervalMs = entry.ownIntervalMs ?? this.#file.intervalMs;
     entry.dueAt = entry.prober.isInDoubt ? steadyNow() + Math.min(RETRY_MS, intervalMs) : startedAt + intervalMs;
     entry.running = null;

@@ -13,6 +13,8 @@ export class Service {
   isHealthy = true;
   checks = 0;
   served = 0;
+  /** Runs before a check is answered. */
+  onCheck = (): void => undefined;
   #inFlight = 0;
 
   private constructor(server: Server) {
@@ -25,6 +27,7 @@ export class Service {
     const server = createServer((request, answer) => {
       if (request.url === "/health") {
         service.checks += 1;
+        service.onCheck();
         answer.statusCode = service.isHealthy ? 200 : 503;
         answer.end(JSON.stringify({ in_flight: service.#inFlight }));
         return;

@@ -339,39 +339,53 @@ test("REG-141: a hub of another region repeats a failed check, and `clusters sho
     expect(clusterDetails(cluster)).toMatch(new RegExp(`${hub_id} +${region} +failing: the answer of`));
 });
 
-test("REG-145: an agent that reconnects never reports a service as healthy that has died meanwhile", async () => {
-  const [shown, behind] = [await Service.start(), await Service.start()];
-  const file = join(directory, "dead.yaml");
-  await writeFile(
-    file,
-    `
-cluster: { id: dead, place: New York, endpoints: ["${shown.url}"], ttl: 3 }
-services: [{ name: dead, health: { url: "${behind.url}/health", body_contains: in_flight } }]
+test.each([
+  ["dead", "at any time"],
+  ["dead-in-check", "during a check"],
+])(
+  "REG-145: the agent of %s, paused %s, never reports the service as healthy that died meanwhile",
+  async (id, when) => {
+    const [shown, behind] = [await Service.start(), await Service.start()];
+    const file = join(directory, `${id}.yaml`);
+    await writeFile(
+      file,
+      `
+cluster: { id: ${id}, place: New York, endpoints: ["${shown.url}"], ttl: 3 }
+services: [{ name: ${id}, health: { url: "${behind.url}/health", body_contains: in_flight } }]
 edges: ["${us.wire.url}"]
 agent: { interval: 0.2 }
 `,
-  );
-  const agent = new AgentProcess(file, { MPREG_TOKEN: await limitedToken() });
-  await agent.says("registered");
-  const read = async () => (await call(us, "/api/clusters/dead", { role: "viewer" })).body as unknown as Cluster;
-  const { hub_id } = await read();
-  agent.kill("SIGSTOP");
-  behind.crash();
-  const before = await until("its heartbeats are missed", SOON, async () => {
-    const cluster = await read();
-    return cluster.state === "critical" ? cluster : undefined;
-  });
-  // Moving the cluster makes the agent register again.
-  await call(us, `/hubs/${hub_id}/admin/drain`, { method: "POST", role: "admin" });
-  await until("it has moved", SOON, async () => (await read()).hub_id !== hub_id);
-  agent.kill("SIGCONT");
-  const after = await until("the agent has reported", SOON, async () => {
-    const cluster = await read();
-    return cluster.services?.[0]?.healthy === false ? cluster : undefined;
-  });
-  await call(us, `/hubs/${hub_id}/admin/undrain`, { method: "POST", role: "admin" });
-  expect(after).toMatchObject({ state: "critical", state_since_at: before.state_since_at });
-});
+    );
+    const agent = new AgentProcess(file, { MPREG_TOKEN: await limitedToken() });
+    await agent.says("registered");
+    const read = async () => (await call(us, `/api/clusters/${id}`, { role: "viewer" })).body as unknown as Cluster;
+    const { hub_id } = await read();
+    if (when === "during a check") {
+      // The healthy answer then waits in the agent's socket until the pause ends.
+      await new Promise<void>((resolve) => {
+        behind.onCheck = () => {
+          agent.kill("SIGSTOP");
+          setImmediate(resolve);
+        };
+      });
+    } else agent.kill("SIGSTOP");
+    behind.crash();
+    const before = await until("its heartbeats are missed", SOON, async () => {
+      const cluster = await read();
+      return cluster.state === "critical" ? cluster : undefined;
+    });
+    // Moving the cluster makes the agent register again.
+    await call(us, `/hubs/${hub_id}/admin/drain`, { method: "POST", role: "admin" });
+    await until("it has moved", SOON, async () => (await read()).hub_id !== hub_id);
+    agent.kill("SIGCONT");
+    const after = await until("the agent has reported", SOON, async () => {
+      const cluster = await read();
+      return cluster.services?.[0]?.healthy === false ? cluster : undefined;
+    });
+    await call(us, `/hubs/${hub_id}/admin/undrain`, { method: "POST", role: "admin" });
+    expect(after).toMatchObject({ state: "critical", state_since_at: before.state_since_at });
+  },
+);
 
 test("the Python example registers itself with an agent's token, and leaves without dropping a request", async () => {
   const token = await userToken("agent", "python", { clusters: ["python-1"], services: ["greeter"] });
