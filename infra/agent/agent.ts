@@ -28,7 +28,6 @@ import { flagsIn, remedyOf } from "../base/remedy.ts";
 import { type Answer, type Closing, HubSocket, REPLACED, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 import { awaitedOf, hasChanged, type Probe, type Report, reportOf, thresholdIn, withHealth } from "./probe.ts";
-import { PAUSE_MS } from "./process-pause.ts";
 import { type Round, ServiceChecks } from "./service-checks.ts";
 import { SiteHosts } from "./site-hosts.ts";
 import { SpareHeartbeats } from "./spare-heartbeats.ts";
@@ -248,7 +247,8 @@ export class Agent implements AgentPart {
     this.#socket = socket;
     try {
       const report = this.#reportOf(await this.#probe());
-      if (await this.#isOvertaken(socket)) return null;
+      const probedAt = steadyNow();
+      if ((await this.#isOvertaken(socket)) || this.#checks.hasPausedSince(probedAt)) return null;
       const told = await this.#register(socket, report).catch((error: unknown) => {
         // A hub that has left accepts each socket and closes it at once, so its edge counts as failed.
         if (error instanceof SocketClosed) this.#failed();
@@ -281,11 +281,11 @@ export class Agent implements AgentPart {
     let spokeAt = toldAt;
     const ended = AbortSignal.any([stop, socket.ended]);
     while ((await this.#checks.pause(ended)) && this.#isRegistered) {
-      const found = this.#reportOf(await this.#probe("scheduled"));
+      const report = this.#reportOf(await this.#probe("scheduled"));
       const now = steadyNow();
-      if (hasChanged(found, told) || now - toldAt >= beatMs) {
+      if (hasChanged(report, told) || now - toldAt >= beatMs) {
         if (await isSuperseded(this.#socketToken, this.#o.token)) return;
-        const report = await this.#renewed(found, now);
+        if (this.#checks.hasPausedSince(now)) continue;
         const answer = await this.#heartbeat(socket, report);
         // Connecting and registering again would cost a busy hub more than the next heartbeat does.
         if (isBusy(answer)) continue;
@@ -310,11 +310,6 @@ export class Agent implements AgentPart {
   /** Runs the checks first, because their last results may be from before a pause (REG-145). */
   async #freshReport(): Promise<Report | null> {
     return this.#isRegistered && !this.#isDeclared ? this.#reportOf(await this.#probe("due")) : null;
-  }
-
-  /** Replaces a report that has waited for so long that it may be from before a pause (REG-145). */
-  async #renewed(report: Report, waitsSince: number): Promise<Report> {
-    return steadyNow() - waitsSince < PAUSE_MS ? report : this.#reportOf(await this.#probe("due"));
   }
 
   /** No request can reach a healthy service while its tunnel is closed. */
@@ -374,7 +369,7 @@ export class Agent implements AgentPart {
     this.#spreadMs = Number(answer.body?.spread_ms ?? 0);
     this.#mayBeDrained ||= this.#instance.phase === "starting";
     this.#on({ type: "accepted", registration: answer.body?.registration as number | undefined });
-    const report = await this.#renewed(health, sentAt);
+    const report = this.#checks.hasPausedSince(sentAt) ? this.#reportOf(await this.#probe()) : health;
     const beat = await this.#heartbeat(socket, report);
     // At a hub of 0.3.0 or earlier, a start does not end the drain of the previous agent.
     if (this.#mayBeDrained && (socket.lacksIdentities || this.#identity === null)) await socket.ask("undrain");

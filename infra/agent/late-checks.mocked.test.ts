@@ -11,6 +11,7 @@ import { HubSocket } from "./hub-socket.ts";
 import type { Report } from "./probe.ts";
 import { MAX_LATE_ANSWERS } from "./repeated-check.ts";
 import { SiteHosts } from "./site-hosts.ts";
+import * as tokenEnd from "./token-end.ts";
 
 vi.mock("./check-connection.ts");
 
@@ -146,55 +147,56 @@ test("a slow check does not hold back the failure of another service", async () 
   expect([hasFailed("a"), hasFailed("b")]).toEqual([false, true]);
 });
 
-/** Lets time pass in which no timer runs, while the service `a` dies. */
-function pauseProcess(ms: number): void {
+const FAILS: Page = { ms: 150, status: 503 };
+
+/** Lets time pass in which no timer runs, while the page of the service `a` changes. */
+function pauseProcess(page: Page, ms = 20_000): void {
   const now = performance.now.bind(performance);
   performance.now = () => now() + ms;
-  pages.a = { ms: 150, status: 503 };
+  pages.a = page;
 }
 
-test.each([
-  ["between two checks", 0, 1_500],
-  ["while the agent waits for a check", 50, 1_020],
-  ["during a slow check", 800, 1_500],
-])("REG-145: after a pause %s, no report calls a dead service healthy", async (_, ms, pausedAfterMs) => {
-  const { reports } = await start();
+test.each(
+  [FAILS, HUNG, { ms: 5_000, status: 503 }].flatMap((page) => [
+    ["between two checks", page, 0, 1_500] as const,
+    ["while the agent waits for a check", page, 50, 1_020] as const,
+    ["during a slow check", page, 800, 1_500] as const,
+  ]),
+)("REG-145: after a pause %s, no report calls a service with %o healthy", async (_, page, ms, pausedAfterMs) => {
+  const { reports } = await start({ timeout: "10s" });
   pages.a = { ms };
   await pass(pausedAfterMs);
-  pauseProcess(20_000);
+  pauseProcess(page);
   reports.length = 0;
-  await pass(5_000);
-  expect(new Set(reports.map(({ services }) => services.a?.healthy))).toEqual(new Set([false]));
+  await pass(15_000);
+  const healthOf = (name: string) => new Set(reports.map(({ services }) => services[name]?.healthy));
+  expect([healthOf("a"), healthOf("b")]).toEqual([new Set([false]), new Set([true])]);
 });
 
 test("REG-145: after a pause during the registration, the first heartbeat has new results", async () => {
-  onAsk = (type) => type === "register" && pauseProcess(20_000);
+  onAsk = (type) => type === "register" && pauseProcess(FAILS);
   const { reports } = await start();
   expect(reports[0]?.services.a?.healthy).toBe(false);
 });
 
-test("an agent that stalls during every check still sends heartbeats", async () => {
+test("REG-145: after a pause just before a heartbeat, that heartbeat has new results", async () => {
   const { reports } = await start();
-  const answer = vi.mocked(requestOn).getMockImplementation();
-  vi.mocked(requestOn).mockImplementation(async (...request) => {
-    pauseProcess(1_500);
-    await pause(10);
-    return answer(...request);
-  });
   reports.length = 0;
-  await pass(5_000);
-  expect(reports.at(-1)?.services).toMatchObject({ a: { healthy: false }, b: { healthy: true } });
+  vi.spyOn(tokenEnd, "isSuperseded").mockImplementationOnce(async () => {
+    pauseProcess(FAILS);
+    return false;
+  });
+  await pass(15_000);
+  expect(reports[0]?.services.a?.healthy).toBe(false);
 });
 
-test("a slow check is not taken for a pause", async () => {
-  await start({ timeout: "10s" });
-  pages.a = { ms: 5_000 };
-  vi.mocked(requestOn).mockClear();
-  await pass(5_900);
-  expect(vi.mocked(requestOn).mock.calls.filter(([, url]) => url.endsWith("/a"))).toHaveLength(1);
-  pages.a = {};
-  await pass(2_000);
-  expect(vi.mocked(requestOn).mock.calls.filter(([, url]) => url.endsWith("/a"))).toHaveLength(2);
+test("a short pause does not end the patience with a queue", async () => {
+  const { hasFailed } = await start();
+  pages.a = { ms: 4_000, in_flight: 40 };
+  await pass(20_000);
+  pauseProcess(pages.a, 5_000);
+  await pass(20_000);
+  expect(hasFailed()).toBe(false);
 });
 
 test("a drain does not take a tolerated time-out for an idle service", async () => {

@@ -6,7 +6,6 @@ import type { ServiceHosts } from "../../hub-core/services/declaration/service-h
 import type { ClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import { within } from "../../lib/waits.ts";
 import { type Probe, ServiceProber } from "./probe.ts";
-import { PAUSE_MS, withoutPause } from "./process-pause.ts";
 
 /** As at a hub, a doubtful result is checked again after this time. */
 const RETRY_MS: DurationMs = 1_000;
@@ -14,6 +13,8 @@ const RETRY_MS: DurationMs = 1_000;
 const GATHER_MS: DurationMs = 100;
 /** The wait for a new result if the last one may be outdated. */
 const FRESH_MS: DurationMs = 2_000;
+/** The shortest pause that drops the results of a cluster without a TTL. */
+const PAUSE_MS: DurationMs = 5_000;
 
 /**
  * - `scheduled`: checks the services whose interval has passed.
@@ -39,14 +40,23 @@ export class ServiceChecks {
   #readAt = Number.NEGATIVE_INFINITY;
   #hasUnread = false;
   #wake = (): void => undefined;
+  /** A heartbeat is at most half a TTL old, so no hub gives a cluster up during a shorter pause of this process. */
+  readonly #pauseMs: DurationMs;
+  /** Runs while there are results. It tells a pause from a slow check, because it is late only after a pause. */
+  #ticks: NodeJS.Timeout | undefined;
+  #awakeAt = 0;
+  #resumedAt = Number.NEGATIVE_INFINITY;
 
   constructor(file: ClusterFile) {
     this.#file = file;
+    this.#pauseMs = file.ttlMs === null ? PAUSE_MS : file.ttlMs / 2;
     this.reset();
   }
 
   /** Drops all results and awaited answers. Each service must then pass again to be healthy. */
   reset(): void {
+    clearInterval(this.#ticks);
+    this.#ticks = undefined;
     for (const { prober } of this.#entries) prober.close();
     const rules = { threshold: () => this.threshold, onLateAnswer: () => this.#gotResult() };
     this.#entries = this.#file.services.map((service) => ({
@@ -56,6 +66,22 @@ export class ServiceChecks {
       running: null,
       first: null,
     }));
+  }
+
+  /** True if the results that were read at this time no longer count. */
+  hasPausedSince(at: number): boolean {
+    this.#noticePause();
+    return this.#resumedAt >= at;
+  }
+
+  /** A service may have died during a pause, while its last healthy answer waited in a socket (REG-145). */
+  #noticePause(): void {
+    const now = steadyNow();
+    if (this.#ticks && now - this.#awakeAt >= this.#pauseMs) {
+      this.#resumedAt = now;
+      this.reset();
+    }
+    this.#awakeAt = now;
   }
 
   /** Waits for a new result or a due check, at most for the agent's interval. Returns false if the signal has aborted. */
@@ -69,34 +95,28 @@ export class ServiceChecks {
   }
 
   async read(round: Round, hosts?: ServiceHosts): Promise<readonly Probe[]> {
-    const entries = this.#entries;
-    await withoutPause(() => this.#gather(entries, round, hosts));
+    this.#noticePause();
+    this.#ticks ??= setInterval(() => this.#noticePause(), this.#pauseMs / 4).unref();
+    const [entries, resumedAt, now] = [this.#entries, this.#resumedAt, steadyNow()];
+    for (const entry of entries) {
+      const keepsPace = round === "scheduled" || (round === "due" && entry.ownIntervalMs !== undefined);
+      if (!keepsPace || now >= entry.dueAt) entry.running ??= this.#run(entry, now, hosts);
+      entry.first ??= entry.running;
+    }
+    // Results that nobody has renewed, for example while the agent was connecting, must not vouch for a service.
+    const isCurrent = round === "scheduled" && now - this.#readAt <= this.#file.intervalMs + FRESH_MS;
+    const waitMs = round === "complete" ? Infinity : isCurrent ? GATHER_MS : FRESH_MS;
+    await within(waitMs, Promise.all(entries.map(({ running }) => running)));
+    await Promise.all(entries.map(({ first }) => first));
+    this.#noticePause();
+    if (this.#resumedAt !== resumedAt) return this.read(round, hosts);
     this.#readAt = steadyNow();
     if (round === "scheduled") this.#hasUnread = false;
     return entries.map(({ prober }) => prober.probe);
   }
 
-  /** Starts the checks of the round, and waits for the results that it needs. */
-  async #gather(entries: readonly Entry[], round: Round, hosts: ServiceHosts | undefined): Promise<void> {
-    const now = steadyNow();
-    for (const entry of entries) {
-      const keepsPace = round === "scheduled" || (round === "due" && entry.ownIntervalMs !== undefined);
-      if (!keepsPace || now >= entry.dueAt) entry.running ??= this.#run(entry, hosts);
-      entry.first ??= entry.running;
-    }
-    // Results from before a pause of this process must not vouch for a service (REG-145).
-    const isCurrent = round === "scheduled" && now - this.#readAt <= this.#file.intervalMs + PAUSE_MS;
-    const waitMs = round === "complete" ? Infinity : isCurrent ? GATHER_MS : FRESH_MS;
-    await within(waitMs, Promise.all(entries.map(({ running }) => running)));
-    await Promise.all(entries.map(({ first }) => first));
-  }
-
-  async #run(entry: Entry, hosts: ServiceHosts | undefined): Promise<void> {
-    let startedAt = 0;
-    await withoutPause(() => {
-      startedAt = steadyNow();
-      return entry.prober.run(hosts);
-    });
+  async #run(entry: Entry, startedAt: number, hosts: ServiceHosts | undefined): Promise<void> {
+    await entry.prober.run(hosts);
     const intervalMs = entry.ownIntervalMs ?? this.#file.intervalMs;
     entry.dueAt = entry.prober.isInDoubt ? steadyNow() + Math.min(RETRY_MS, intervalMs) : startedAt + intervalMs;
     entry.running = null;
