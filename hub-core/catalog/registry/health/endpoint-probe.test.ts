@@ -180,6 +180,36 @@ test("REG-144: a refusal counts even after the cluster was found out of reach", 
   }
 });
 
+test("REG-79: the answer to a probe does not make up for a missed heartbeat, even if the hub lags", () => {
+  const { world, state, states } = fixture({ ttlMs: 5_000 });
+  world.outcome = () => OK;
+  while (state() !== "critical") world.run(1);
+  world.health.delayed(200, world.now);
+  world.run(3_000);
+  expect(states().slice(states().indexOf("critical"))).not.toContain("passing");
+});
+
+test("REG-79: the answer to a probe does not make up for a heartbeat that was missed before the hub's restart", () => {
+  const { world, suspect, state } = fixture({ ttlMs: 5_000 });
+  world.outcome = () => OK;
+  world.run(6_000);
+  world.kill("h");
+  world.start("h");
+  suspect();
+  world.run(1_000);
+  expect(state()).toBe("critical");
+});
+
+test("REG-79: an endpoint that dies while the heartbeats are missing stays out of use when they return", () => {
+  const { world, heartbeat, state } = fixture({ ttlMs: 5_000 });
+  world.outcome = () => OK;
+  world.run(10_000);
+  world.outcome = () => REFUSED;
+  world.run(3_000);
+  heartbeat();
+  expect(state()).toBe("critical");
+});
+
 const SICK = { ttlMs: 5_000, services: [{ name: "web", healthy: false }] };
 
 test("REG-145: a registration that reports a dead service does not bring its cluster back, even for a moment", () => {

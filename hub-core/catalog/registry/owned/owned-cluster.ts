@@ -306,7 +306,9 @@ export class OwnedCluster {
       if (!hasPassed || !this.#awaitsAgent) this.#downtime.reset();
       return true;
     }
-    this.#missedHeartbeat = null;
+    // Only a heartbeat ends the wait for one. The probes go on, because the service may die before that.
+    if (this.#isOverdue) checker.suspect(now);
+    else this.#missedHeartbeat = null;
     if (now < this.#earlyUntil && this.#heardAt === null) {
       this.#verified = true;
       if (this.record.ttlMs !== null) checker.checkBy(now + this.record.ttlMs);
