@@ -58,6 +58,22 @@ function caughtUp(world: HubWorld, ids: readonly string[], withinMs: number): Ma
 const everything = (ids: readonly string[]) => new Map(ids.map((id) => [id, PLANET.length * CLUSTERS_EACH]));
 const sorted = (known: ReadonlyMap<string, number>) => new Map([...known].sort(([a], [b]) => (a < b ? -1 : 1)));
 
+test.each(["g", "r-east", "l-west-1"])(
+  "ROUTE-69: after losing its disk, %s is synced only once it has its own clusters",
+  (id) => {
+    const world = populated();
+    world.kill(id);
+    world.run(200);
+    const { catchUp, registry } = world.boot(id, EMPTY, 8);
+    const counts = new Set<number>();
+    for (let ms = 0; ms < 3_000; ms += 10) {
+      world.run(10);
+      if (catchUp.isSynced(world.now)) counts.add([...registry.catalog.clusters()].length);
+    }
+    expect([...counts]).toEqual([PLANET.length * CLUSTERS_EACH]);
+  },
+);
+
 test("ROUTE-50: the hubs of a region that returns catch up, and each knows then every cluster that the others know", () => {
   const world = populated();
   const stored = new Map(WEST.map((id) => [id, storedBy(world, id)]));

@@ -351,6 +351,10 @@ export class Registry {
     this.#settle(ctx);
   }
 
+  awaitsOwnRecords(now: Millis): boolean {
+    return this.#recovery.awaitsRecords(now);
+  }
+
   /** A hub with a new disk has the other hubs' clusters before its own and the declared ones. */
   mayLackClusters(now: Millis): boolean {
     if (this.outlines.lacksDetails) return true;

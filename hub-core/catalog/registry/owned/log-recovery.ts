@@ -75,6 +75,12 @@ export class LogRecovery {
     return this.#echoes.size > 0 ? this.#dueAt : this.#expectedUntil;
   }
 
+  /** True while peers are known to have records of the lost log, and those are not restored yet. */
+  awaitsRecords(now: Millis): boolean {
+    const isExpected = now < this.#expectedUntil && !this.#isAnswered;
+    return isExpected || this.#echoes.size > 0 || this.#vouchAt === START_AT_NEXT_TICK;
+  }
+
   /** True between the first sign of a lost log and the start of its recovery. */
   get isPending(): boolean {
     return this.#startAt !== Number.POSITIVE_INFINITY || this.#vouchAt === START_AT_NEXT_TICK;
