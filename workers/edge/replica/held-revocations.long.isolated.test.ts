@@ -2,7 +2,7 @@
 import { setImmediate } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
 import type { Env } from "../../../durable-objects/deployment/index.ts";
-import { refused } from "../../../hub-core/base/problem.ts";
+import { type Reply, refused } from "../../../hub-core/base/problem.ts";
 import { REVOCATION_LEASE_MS, REVOCATION_WAIT_MS } from "../../../hub-core/base/time/edge-pace.ts";
 import { REVOCATION_LEASES_SINCE } from "../../../hub-core/base/wire/versions.ts";
 import { EMPTY } from "../../../hub-core/hub/hub-world.test-helper.ts";
@@ -274,11 +274,14 @@ test("ROUTE-82: a request whose clock a pause has left behind does not let a rev
   expect((await waiting).status).toBe(401);
 });
 
-test("ROUTE-82: a sync that was under way during a pause does not let a revoked token pass", async () => {
+/** Revokes Ada's token during a pause of the edge. Its sync ends, with the wait that the hub asks for, after `resolve`. */
+async function revokeDuringPause(waitMs?: number) {
   const { region, edge, admin } = await scene();
   await vi.advanceTimersByTimeAsync(1_000);
   const paused = Promise.withResolvers<void>();
-  region.network = (deliver) => deliver().then((reply) => paused.promise.then(() => reply));
+  const withWait = (reply: Reply) =>
+    reply.ok && waitMs ? { ...reply, value: { ...(reply.value as object), wait_ms: waitMs } } : reply;
+  region.network = (deliver) => deliver().then((reply) => paused.promise.then(() => withWait(reply)));
   await edge.send("ada");
   await vi.advanceTimersByTimeAsync(300);
   region.network = (deliver) => deliver();
@@ -286,10 +289,22 @@ test("ROUTE-82: a sync that was under way during a pause does not let a revoked 
   void admin.request("root", "/admin/revocations", { method: "POST", headers, body: '{"token_id":"a"}' });
   for (let i = 0; i < 10; i++) await setImmediate().then(() => vi.advanceTimersByTimeAsync(50));
   vi.setSystemTime(Date.now() + 5_000);
+  return { edge, paused };
+}
+
+test("ROUTE-82: a sync that was under way during a pause does not let a revoked token pass", async () => {
+  const { edge, paused } = await revokeDuringPause();
   const waiting = edge.send("ada");
   await vi.advanceTimersByTimeAsync(50);
   paused.resolve();
   expect((await waiting).status).toBe(401);
+});
+
+test("ROUTE-82: the wait that such a sync brings does not let a revoked token pass", async () => {
+  const { edge, paused } = await revokeDuringPause(260);
+  paused.resolve();
+  for (let i = 0; i < 5; i++) await setImmediate();
+  expect((await edge.send("ada")).status).toBe(401);
 });
 
 test("ROUTE-82: an answer from before a step of the clock does not keep newer lists out", () => {

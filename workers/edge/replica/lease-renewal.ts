@@ -32,7 +32,8 @@ export class LeaseRenewal {
   renew(client: HubClient): Promise<unknown> | null {
     const now = this.#syncer.now();
     if (!this.#policy.isRenewalDue(now)) return null;
-    if (this.#syncer.mayStart(now)) this.#syncer.start(client, now);
+    // The slot that a sync from before a pause has planned comes too late.
+    if (this.#mayAskAll ? this.#syncer.mayStartEarly(now) : this.#syncer.mayStart(now)) this.#syncer.start(client, now);
     // The hubs have failed a moment ago.
     if (!this.#syncer.isRunning) return null;
     // While the hubs are silent, most requests should not wait.
