@@ -3,7 +3,7 @@ import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { fromStoredSlice, toStoredSlice } from "../../hub-core/catalog/mirror/index.ts";
 import type { FeedAnswer } from "../../hub-core/services/store/feed.ts";
 import { TestRegion } from "./region.test-helper.ts";
-import { completed } from "./snapshot.ts";
+import { completed, isBehind } from "./snapshot.ts";
 
 const answerWith = (sections: FeedAnswer["sections"]): FeedAnswer => ({ rules: [], sections }) as unknown as FeedAnswer;
 
@@ -28,4 +28,15 @@ test("ROUTE-99: an isolate that began with an older stored copy takes the cluste
   };
   const [older, newer] = [restoredWith("https://old.example"), restoredWith("https://new.example")];
   expect(atob(completed(newer, older).sections[0]?.items ?? "")).toContain("new.example");
+});
+
+test("ROUTE-99: an answer with a lower revision and an earlier time is behind, until it shows that the hubs were rewound", () => {
+  const snapshot = (revision: number, at: number, asked_at: number) => ({
+    ...completed(answerWith([]), null),
+    asked_at,
+    progress: { is_current: true, log: { id: 1, revision }, at },
+  });
+  const held = snapshot(50, 9_000_000, 1_000_000);
+  const after = (ms: number) => isBehind(snapshot(5, 5_000_000 + ms, 1_000_000 + ms), held);
+  expect([after(1_000), after(250_000), after(260_000)]).toEqual([true, true, false]);
 });

@@ -32,11 +32,12 @@ export function completed(answer: FeedAnswer, held: Snapshot | null): Snapshot {
  * Whether the rules lack a change that those of `held` have. All changes are in one log, so rules with anything newer are
  * not behind. That includes a new cookie key, which means that the federation was set up again. Neither are the rules of
  * hubs that were restored, or that were set up again without any (ROUTE-99). A snapshot is also behind if both its revision
- * and its hub's clock say so.
+ * and its hub's clock say so, but only for as long as a hub may lag.
  */
 export function isBehind({ rules, progress, asked_at: askedAt = 0 }: Snapshot, held: Snapshot): boolean {
   // An edge whose clock was set back can take an old mirror for a recent one.
-  if ((leadOf(held.progress, progress) ?? 0) < 0 && (progress?.at ?? 0) < (held.progress?.at ?? 0)) return true;
+  const isOlder = (leadOf(held.progress, progress) ?? 0) < 0 && (progress?.at ?? 0) < (held.progress?.at ?? 0);
+  if (isOlder && Math.abs(askedAt - (held.asked_at ?? 0)) < VALUES_LAG_MS) return true;
   if (rules === held.rules || !hasNewer(held.rules, rules) || hasNewer(rules, held.rules)) return false;
   const lagMs = isOfOtherLog(progress, held.progress) ? maxCatalogAgeMs(0) : VALUES_LAG_MS;
   return !progress || !outlasts({ askedAt, progress }, { askedAt: held.asked_at ?? 0, progress: held.progress }, lagMs);
