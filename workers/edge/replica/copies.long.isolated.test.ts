@@ -187,6 +187,35 @@ test("ROUTE-99: in an outage, a data centre whose clock is behind prefers a stor
   await anHourBehind(async () => expect((await planet.isolate()(FLAG)).json.value).toBe("yes"));
 });
 
+test.each([
+  ["eager", {}],
+  ["paced", PACED],
+])(
+  "ROUTE-99: with %s syncs, a flag that a later copy has only inherited does not undo a newer value",
+  async (_, settings) => {
+    const planet = await start(settings);
+    vi.spyOn(Math, "random").mockReturnValue(0.9);
+    const busy = planet.isolate();
+    expect((await busy(FLAG)).json.value).toBe("no");
+    await planet.pass(10_000);
+    await setFlag(planet, "yes");
+    await planet.pass(16_000);
+    expect((await busy(FLAG)).json.value).toBe("yes");
+    await planet.pass(3_000);
+    // A new isolate in another data centre stores the old value under a higher revision.
+    await setFlag(planet, "on", "other");
+    await planet.pass(200);
+    planet.cache.clear();
+    await planet.isolate()("/api/flags/other");
+    await planet.pass(100);
+    stopAll(planet, "fail");
+    planet.cache.clear();
+    const seen: unknown[] = [];
+    for (let i = 0; i < 4; i++) await planet.pass(20_000).then(async () => seen.push((await busy(FLAG)).json.value));
+    expect(seen).toEqual(["yes", "yes", "yes", "yes"]);
+  },
+);
+
 test("ROUTE-99: a copy from before a rewind undoes no revocation from after it", async () => {
   const planet = await start(PACED);
   const rewind = planet.hubs.checkpoint();
@@ -216,6 +245,7 @@ test("ROUTE-99: the stored copy drops the rules that rewound hubs have lost", as
     const services = [{ name: "app", clusters, public: true, request_headers: { "x-key": key } }];
     return planet.isolate()("/api/sites/apply", { body: { declaration: { sites: [], services } } });
   };
+  await setFlag(planet, "on", "other");
   await apply("kept").then(() => planet.pass(2_000));
   const rewind = planet.hubs.checkpoint();
   for (let i = 0; i < 30; i++) await setFlag(planet, "yes");
@@ -223,7 +253,10 @@ test("ROUTE-99: the stored copy drops the rules that rewound hubs have lost", as
   await runSchedule(planet);
   rewind();
   const storedAfter = async (seconds: number) => {
-    await planet.pass(seconds * 1_000).then(() => runSchedule(planet));
+    await planet.pass(seconds * 1_000);
+    // A new isolate writes the copy for a new flag, and so does the scheduled run.
+    await planet.isolate()("/api/flags/other");
+    await planet.pass(2_000).then(() => runSchedule(planet));
     expect(await inOutage(planet, async (edge) => (await edge("/proxy/app/")).status)).toBe(200);
     const [, sent] =
       vi.mocked(fetch).mock.calls.findLast(([url]) => String(url).startsWith("https://a.example/")) ?? [];

@@ -63,6 +63,8 @@ export class EdgeCopies {
   #compared: ReadonlySet<string> = new Set();
   /** It lies in the future while a comparison waits for its turn. */
   #comparedAt: Millis = -Infinity;
+  /** The size of the catalog at the last comparison. Measuring it takes time for each cluster. */
+  #isLarge = false;
   #tooLargeAt: Millis = -Infinity;
   #status: { readonly at: Millis; readonly value: CopyStatus | null } = { at: -Infinity, value: null };
   #restoring: { readonly at: Millis; readonly done: Promise<unknown> } | null = null;
@@ -119,6 +121,7 @@ export class EdgeCopies {
     if (!store || !(await this.#mayCompare())) return;
     const { held, catalog } = replica;
     if (!held?.synced || catalog.cutOffSince !== null) return;
+    this.#isLarge = !held.mirror.isWhole || needsParts(held.mirror);
     const spreadMs = this.#hasNewUse ? 0 : store.spreadMs;
     this.#compared = new Set(this.#inUse);
     const update = this.#isLarge ? this.#updateOfPart(held.mirror, store, client, isCrowded) : updateOf(replica);
@@ -133,11 +136,6 @@ export class EdgeCopies {
     this.#comparedAt = Date.now() + waitMs;
     if (waitMs > 0) await sleep(waitMs);
     return true;
-  }
-
-  get #isLarge(): boolean {
-    const mirror = this.#replica.held?.mirror;
-    return mirror !== undefined && (!mirror.isWhole || needsParts(mirror));
   }
 
   /** The flags, and the services of a large catalog, that this isolate's clients use. */

@@ -125,15 +125,15 @@ export class HeldFlags {
   }
 
   /**
-   * Takes the flags of a copy. Unless it `isLater`, it changes no value. If it `knowsMore` than the hub that has answered
-   * since, its strong keys win although they were heard earlier. Its flags get their places first, so that all isolates
-   * come to the same ones, and stop writing.
+   * Takes the flags of a copy. Unless it `isLater`, it changes no value. The strong keys that it has heard at a higher
+   * revision are `ahead`, and win although they were heard earlier. Its flags get their places first, so that all
+   * isolates come to the same ones, and stop writing.
    */
-  take(flags: readonly Flag[], isLater: boolean, knowsMore = false): void {
+  take(flags: readonly Flag[], isLater: boolean, ahead: readonly string[] = []): void {
     const now = Date.now();
     const merged = flags.map((flag): Flag => {
       const held = this.get(flag.key) ?? flag;
-      const wins = (isLater && supersedes(flag, held, now)) || (knowsMore && differsInLog(flag, held));
+      const wins = (isLater && supersedes(flag, held, now)) || (differsInLog(flag, held) && ahead.includes(flag.key));
       const isNewer = flag.version !== null && (held.version === null || wins);
       return { ...(isNewer ? flag : held), ...greaterUse(held, flag) };
     });

@@ -118,10 +118,12 @@ export class Replica {
     // The writer's clock may be wrong. But if its answer followed ours, the flags in that answer are at least as new.
     const earliest = (at: Millis): Millis => (follows && at >= origin.askedAt ? inPast(own.askedAt, now) : 0);
     const flags = isOfOtherLog(this.#logged, stamp.progress) ? copy.flags.map(withoutValue) : copy.flags;
+    // The copy's revision says nothing about the flags that its writer has only inherited from an older copy.
+    const heard = flags.filter(({ value }) => value && value.heardAt >= origin.askedAt).map(({ key }) => key);
     this.flags.take(
       flags.map((flag) => withFlagTimes(flag, (at) => Math.max(inPast(at, now), earliest(at)))),
       isLater,
-      knowsMore,
+      knowsMore ? heard : [],
     );
     // This isolate has asked a hub that lags, and must not store its older rules.
     if (knowsMore && !follows) this.takeRules(copy);

@@ -60,11 +60,12 @@ export function listServices(ranked: readonly RankedService[], mirror: Mirror): 
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Names the most recently used services first, because 0.5.0 keeps only the first 128 after a rollback. */
+/** Names the services in regular use first, and then the latest, because 0.5.0 keeps only the first 128 after a rollback. */
 export function withContents({ answer, ...copy }: Copy, contents: Contents): Copy {
-  const usedAt = new Map(contents.services.map(({ name, used_at }) => [name, used_at]));
-  const covered = answer.catalog.only?.services ?? [];
-  const services = covered.toSorted((a, b) => (usedAt.get(b) ?? 0) - (usedAt.get(a) ?? 0));
+  const byUse = contents.services.toSorted((a, b) => +b.is_regular - +a.is_regular || b.used_at - a.used_at);
+  const places = new Map(byUse.map(({ name }, place) => [name, place]));
+  const placeOf = (name: string): number => places.get(name) ?? places.size;
+  const services = (answer.catalog.only?.services ?? []).toSorted((a, b) => placeOf(a) - placeOf(b));
   return { ...copy, answer: { ...answer, catalog: { ...answer.catalog, only: { services, sums: [] } } }, contents };
 }
 
