@@ -300,6 +300,7 @@ export class Agent implements AgentPart {
 
   async #heartbeat(socket: HubSocket, report: Report): Promise<Answer> {
     const sentAt = steadyNow();
+    this.#checks.noteReport();
     const answer = await socket.ask("heartbeat", { ...report, registration: this.#identity });
     if (answer.status >= 400) return answer;
     this.#checks.threshold = thresholdIn(answer.body);
@@ -309,7 +310,10 @@ export class Agent implements AgentPart {
 
   /** Runs the checks first, because their last results may be from before a pause (REG-145). */
   async #freshReport(): Promise<Report | null> {
-    return this.#isRegistered && !this.#isDeclared ? this.#reportOf(await this.#probe("due")) : null;
+    if (!this.#isRegistered || this.#isDeclared) return null;
+    const probes = await this.#probe("due");
+    this.#checks.noteReport();
+    return this.#reportOf(probes);
   }
 
   /** No request can reach a healthy service while its tunnel is closed. */
@@ -443,6 +447,7 @@ export class Agent implements AgentPart {
   async #leave(): Promise<void> {
     const { file, log } = this.#o;
     await this.#handOver();
+    this.#checks.noteDrain();
     const timeoutAt = steadyNow() + file.drainTimeoutMs;
     await this.#sendUntil(timeoutAt, "drain");
     // If edges learn of the drain later, their last requests must still get the usual time to end.

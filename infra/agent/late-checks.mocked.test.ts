@@ -150,7 +150,7 @@ test("a slow check does not hold back the failure of another service", async () 
 const FAILS: Page = { ms: 150, status: 503 };
 
 /** Lets time pass in which no timer runs, while the page of the service `a` changes. */
-function pauseProcess(page: Page, ms = 20_000): void {
+function pauseProcess(page: Page, ms = 40_000): void {
   const now = performance.now.bind(performance);
   performance.now = () => now() + ms;
   pages.a = page;
@@ -190,13 +190,36 @@ test("REG-145: after a pause just before a heartbeat, that heartbeat has new res
   expect(reports[0]?.services.a?.healthy).toBe(false);
 });
 
-test("a short pause does not end the patience with a queue", async () => {
+test("a pause within the TTL does not end the patience with a queue", async () => {
   const { hasFailed } = await start();
   pages.a = { ms: 4_000, in_flight: 40 };
   await pass(20_000);
-  pauseProcess(pages.a, 5_000);
+  pauseProcess(pages.a, 15_000);
   await pass(20_000);
   expect(hasFailed()).toBe(false);
+});
+
+test("after a pause, a hung service does not hold back the report of a healthy one", async () => {
+  const { reports } = await start({ timeout: "20s" });
+  pauseProcess(HUNG);
+  reports.length = 0;
+  await pass(3_500);
+  expect(reports[0]?.services).toMatchObject({ a: { healthy: false }, b: { healthy: true } });
+});
+
+test("a pause does not end a drain while requests are in flight", async () => {
+  const { sent, stop } = await start();
+  pages.a = { ms: 4_000, in_flight: 40 };
+  await pass(20_000);
+  // The pause must outlast the TTL of the last heartbeat, but not the drain's time limit.
+  const heartbeats = sent.length;
+  while (sent.length === heartbeats) await pass(100);
+  await pass(9_000);
+  stop.abort();
+  await pass(1_000);
+  pauseProcess(pages.a, 17_500);
+  await pass(6_000);
+  expect(sent.at(-1)).toBe("drain");
 });
 
 test("a drain does not take a tolerated time-out for an idle service", async () => {

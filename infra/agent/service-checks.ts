@@ -13,8 +13,8 @@ const RETRY_MS: DurationMs = 1_000;
 const GATHER_MS: DurationMs = 100;
 /** The wait for a new result if the last one may be outdated. */
 const FRESH_MS: DurationMs = 2_000;
-/** The shortest pause that drops the results of a cluster without a TTL. */
-const PAUSE_MS: DurationMs = 5_000;
+/** A report that leaves after this part of the TTL may arrive too late. */
+const SAFE_PART_OF_TTL = 0.9;
 
 /**
  * - `scheduled`: checks the services whose interval has passed.
@@ -40,8 +40,10 @@ export class ServiceChecks {
   #readAt = Number.NEGATIVE_INFINITY;
   #hasUnread = false;
   #wake = (): void => undefined;
-  /** A heartbeat is at most half a TTL old, so no hub gives a cluster up during a shorter pause of this process. */
+  /** Heartbeats are at most half a TTL apart, so a shorter pause of this process lets no TTL run out. */
   readonly #pauseMs: DurationMs;
+  /** Until this time, the hub keeps the cluster in use without a further report. */
+  #keptUntil = 0;
   /** Runs while there are results. It tells a pause from a slow check, because it is late only after a pause. */
   #ticks: NodeJS.Timeout | undefined;
   #awakeAt = 0;
@@ -49,7 +51,7 @@ export class ServiceChecks {
 
   constructor(file: ClusterFile) {
     this.#file = file;
-    this.#pauseMs = file.ttlMs === null ? PAUSE_MS : file.ttlMs / 2;
+    this.#pauseMs = (file.ttlMs ?? Infinity) / 3;
     this.reset();
   }
 
@@ -68,18 +70,34 @@ export class ServiceChecks {
     }));
   }
 
+  /** Call when results leave for a hub. */
+  noteReport(): void {
+    this.#keptUntil = steadyNow() + SAFE_PART_OF_TTL * (this.#file.ttlMs ?? Infinity);
+  }
+
+  /** A drain sends no reports, and must not forget the requests in flight. */
+  noteDrain(): void {
+    this.#keptUntil = Infinity;
+  }
+
   /** True if the results that were read at this time no longer count. */
   hasPausedSince(at: number): boolean {
     this.#noticePause();
     return this.#resumedAt >= at;
   }
 
-  /** A service may have died during a pause, while its last healthy answer waited in a socket (REG-145). */
+  /**
+   * Drops the results after a pause in which the TTL has run out. They could bring back a service that has died
+   * meanwhile, and so could an answer that has waited in its socket (REG-145).
+   */
   #noticePause(): void {
     const now = steadyNow();
-    if (this.#ticks && now - this.#awakeAt >= this.#pauseMs) {
-      this.#resumedAt = now;
+    if (this.#ticks && now - this.#awakeAt >= this.#pauseMs && now >= this.#keptUntil) {
       this.reset();
+      [this.#resumedAt, this.#readAt] = [now, Number.NEGATIVE_INFINITY];
+      // Neither a hung service nor further pauses may keep the other services out of use.
+      for (const entry of this.#entries) entry.first = Promise.resolve();
+      this.noteReport();
     }
     this.#awakeAt = now;
   }
@@ -96,7 +114,7 @@ export class ServiceChecks {
 
   async read(round: Round, hosts?: ServiceHosts): Promise<readonly Probe[]> {
     this.#noticePause();
-    this.#ticks ??= setInterval(() => this.#noticePause(), this.#pauseMs / 4).unref();
+    if (this.#pauseMs < Infinity) this.#ticks ??= setInterval(() => this.#noticePause(), this.#pauseMs / 4).unref();
     const [entries, resumedAt, now] = [this.#entries, this.#resumedAt, steadyNow()];
     for (const entry of entries) {
       const keepsPace = round === "scheduled" || (round === "due" && entry.ownIntervalMs !== undefined);
