@@ -58,21 +58,27 @@ function caughtUp(world: HubWorld, ids: readonly string[], withinMs: number): Ma
 const everything = (ids: readonly string[]) => new Map(ids.map((id) => [id, PLANET.length * CLUSTERS_EACH]));
 const sorted = (known: ReadonlyMap<string, number>) => new Map([...known].sort(([a], [b]) => (a < b ? -1 : 1)));
 
-test.each(["g", "r-east", "l-west-1"])(
-  "ROUTE-69: after losing its disk, %s is synced only once it has its own clusters",
-  (id) => {
-    const world = populated();
-    world.kill(id);
-    world.run(200);
-    const { catchUp, registry } = world.boot(id, EMPTY, 8);
-    const counts = new Set<number>();
-    for (let ms = 0; ms < 3_000; ms += 10) {
-      world.run(10);
-      if (catchUp.isSynced(world.now)) counts.add([...registry.catalog.clusters()].length);
-    }
-    expect([...counts]).toEqual([PLANET.length * CLUSTERS_EACH]);
-  },
-);
+test.each([
+  ["g", []],
+  ["r-east", []],
+  ["l-west-1", []],
+  ["r-west", ["l-west-1", "l-west-2"]],
+])("ROUTE-69: %s, which lost its disk together with %j, is synced only with its own clusters", (id, others) => {
+  const world = populated();
+  const lost = [id, ...others];
+  for (const each of lost) world.kill(each);
+  world.run(200);
+  const [{ catchUp, registry }] = lost.map((each, i) => world.boot(each, EMPTY, 8 + i)) as [Hub];
+  const seen: (number | false)[] = [];
+  for (let ms = 0; ms < 40_000; ms += 20) {
+    world.run(20);
+    const own = [...registry.catalog.clusters()].filter(({ record }) => record.clusterId.startsWith(`${id}-`));
+    const count = catchUp.isSynced(world.now) && own.length;
+    if (seen.at(-1) !== count) seen.push(count);
+    if (ms === 3_000) expect(count).toBe(CLUSTERS_EACH);
+  }
+  expect(seen).toEqual([false, CLUSTERS_EACH]);
+});
 
 test("ROUTE-50: the hubs of a region that returns catch up, and each knows then every cluster that the others know", () => {
   const world = populated();

@@ -69,7 +69,8 @@ export class CatchUp {
 
   /** The `synced` flag of answers. It can become false again, so writes and failovers use `done` instead. */
   isSynced(now: Millis): boolean {
-    return this.done(now) && !this.#isRefilling(now) && !this.#hub.registry.awaitsOwnRecords(now);
+    const lacksOwn = this.#isFirstRun && this.#hub.registry.awaitsOwnRecords(now);
+    return this.done(now) && !this.#isRefilling(now) && !lacksOwn;
   }
 
   /** True if the hub is done, or the records that it still waits for have stopped arriving. */

@@ -39,6 +39,8 @@ export class LogRecovery {
   #dueAt: Millis = Number.POSITIVE_INFINITY;
   #vouchAt: Millis = Number.POSITIVE_INFINITY;
   #expectedUntil: Millis = 0;
+  /** Null until the first recovery of this run begins. */
+  #firstBatchBy: Millis | null = null;
   #startAt: Millis = Number.POSITIVE_INFINITY;
   #isAsking = false;
   /** Whether a peer has sent its whole copy of the lost log. */
@@ -75,10 +77,9 @@ export class LogRecovery {
     return this.#echoes.size > 0 ? this.#dueAt : this.#expectedUntil;
   }
 
-  /** True while peers are known to have records of the lost log, and those are not restored yet. */
+  /** True from the start of the first recovery until its first batch is restored or overdue. */
   awaitsRecords(now: Millis): boolean {
-    const isExpected = now < this.#expectedUntil && !this.#isAnswered;
-    return isExpected || this.#echoes.size > 0 || this.#vouchAt === START_AT_NEXT_TICK;
+    return this.#firstBatchBy === null ? this.#vouchAt === START_AT_NEXT_TICK : now < this.#firstBatchBy;
   }
 
   /** True between the first sign of a lost log and the start of its recovery. */
@@ -122,6 +123,7 @@ export class LogRecovery {
     const wasInterrupted = now - this.#vouchAt > recoveryMs;
     if (this.#vouchAt === START_AT_NEXT_TICK || wasInterrupted) {
       this.#expectedUntil = now + FIRST_BATCH_WITHIN_MS;
+      this.#firstBatchBy ??= this.#expectedUntil;
       this.#isAnswered = false;
       this.#o.compaction.hold(ctx);
       this.#setAsking(true, now + recoveryMs);
@@ -145,7 +147,7 @@ export class LogRecovery {
   #recover(ctx: Context): void {
     const echoes = [...this.#echoes.values()];
     this.#echoes.clear();
-    if (echoes.length > 0) this.#expectedUntil = 0;
+    if (echoes.length > 0) [this.#expectedUntil, this.#firstBatchBy] = [0, 0];
     this.#dueAt = Number.POSITIVE_INFINITY;
     this.#o.metrics.count("registry_log_recoveries_total");
     ctx.log("warn", "own_log_recovered_from_peers", { records: echoes.length });
