@@ -161,6 +161,17 @@ test("PASSIVE-13: in a surge, the share follows the queue, and nobody is ejected
   expect([cautionOf("a"), judge.published]).toEqual([undefined, []]);
 });
 
+test("PASSIVE-13: a surge does not turn the failures of a minute ago into an overload", () => {
+  const { play, cautionOf } = service();
+  for (const failures of [6, 3]) {
+    play(failures / 4, { a: "failed" }, { rate: 4 });
+    play(60, {});
+    play(24, { a: 200 }, { rate: 0.25 });
+  }
+  play(0.3, { a: 200 }, { rate: 40 });
+  expect(cautionOf("a")?.share ?? 1).toBe(1);
+});
+
 test("PASSIVE-13: the share of a long overload never looks forgotten to a proxy", () => {
   const { play, cautionOf, now } = service();
   play(3, { a: 800 }, { rate: 20 });

@@ -75,7 +75,9 @@ export class Steering {
       const share = this.#shares.get(key);
       return share?.mayQueue(now) && history.promptSince > share.cutAt - OVERLOAD.noticedMs;
     });
-    const hasSign = overload.isRecent(now) || overload.isSurging || earlier.length > 0;
+    // A quiet endpoint stays in doubt for minutes after its failures, which a later surge has not caused.
+    const isInSurge = overload.isSurging && run.some(({ isBad, at, ms }) => isBad && now - at - ms < OVERLOAD.reliefMs);
+    const hasSign = overload.isRecent(now) || isInSurge || earlier.length > 0;
     if (!hasSign || peers.length === 0 || !mayBeLoad(run) || now - history.promptSince > OVERLOAD.reliefMs) {
       overload.exclude(keyOf(name));
       return [];
