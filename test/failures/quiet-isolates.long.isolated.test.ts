@@ -13,6 +13,7 @@ import {
   type Act,
   type Earlier,
   HOUR_MS,
+  IS_RESPONSIVE,
   KINDS,
   type Kind,
   MINUTE_MS,
@@ -114,9 +115,10 @@ const allCopies = (fault: Fault, agoMs = 0): Earlier => [agoMs, () => stage.copi
 const stateOfNear = async (): Promise<string> =>
   (await stage.finish(() => stage.operate<{ state: string }>("/api/clusters/dublin"))).state;
 
-/** Returns the time for `economy` in a row of the page. */
+/** Returns the profile's time in a row of the page. */
 function statedMs(row: string): DurationMs {
-  return 1_000 * Number(new RegExp(`^\\| ${row} \\| (\\d+) s \\| \\d+ s \\|$`, "m").exec(PAGE)?.[1] ?? Number.NaN);
+  const [, economy, responsive] = new RegExp(`^\\| ${row} \\| (\\d+) s \\| (\\d+) s \\|$`, "m").exec(PAGE) ?? [];
+  return 1_000 * Number(IS_RESPONSIVE ? responsive : economy);
 }
 
 let stage: Stage;
@@ -128,21 +130,22 @@ beforeAll(async () => {
 beforeEach(() => stage.repair());
 
 describe("a visit's path", () => {
-  test("the diagram has the times of the files that init writes", () => {
-    const { registry, proxy } = stage.federation.settings;
-    const freshnessMs = proxy.edgeFreshnessMs as DurationMs;
-    expect(maxCatalogAgeMs(freshnessMs)).toBe(CATALOG_AGE_MS);
-    const diagram = readText("docs/guides/visit.svg");
-    for (const [text, ms] of [
-      ["a check every", registry.healthCheckIntervalMs],
-      ["hubs know within", statedMs("hangs")],
-      ["a sync every", freshnessMs],
-      ["catalog's age: up to", CATALOG_AGE_MS],
-      ["visits avoid it within", statedMs("hangs") + CATALOG_AGE_MS],
-      ["flag's age: &lt;", MINUTE_MS],
-    ] as const)
-      expect(diagram).toContain(`${text} ${ms / 1_000} s`);
-  });
+  if (!IS_RESPONSIVE)
+    test("the diagram has the times of the files that init writes", () => {
+      const { registry, proxy } = stage.federation.settings;
+      const freshnessMs = proxy.edgeFreshnessMs as DurationMs;
+      expect(maxCatalogAgeMs(freshnessMs)).toBe(CATALOG_AGE_MS);
+      const diagram = readText("docs/guides/visit.svg");
+      for (const [text, ms] of [
+        ["a check every", registry.healthCheckIntervalMs],
+        ["hubs know within", statedMs("hangs")],
+        ["a sync every", freshnessMs],
+        ["catalog's age: up to", CATALOG_AGE_MS],
+        ["visits avoid it within", statedMs("hangs") + CATALOG_AGE_MS],
+        ["flag's age: &lt;", MINUTE_MS],
+      ] as const)
+        expect(diagram).toContain(`${text} ${ms / 1_000} s`);
+    });
 
   test("a first visit follows a drain and a flag once they have the catalog's greatest age", async () => {
     const change = (action: string) => () => stage.operate(`/api/clusters/dublin/${action}`, {});
@@ -348,7 +351,8 @@ describe.each([
     test("a write waits for the election", async () => {
       const [writes] = await stage.play([write], [[0, fault]], UNCACHED);
       expectEach(writes.map(endOf), "ok");
-      for (const { tookMs } of writes) expect(tookMs).toBeLessThan(outage === "fail" ? 1_500 : 4_000);
+      const mostMs = IS_RESPONSIVE ? 6_000 : outage === "fail" ? 1_500 : 4_000;
+      for (const { tookMs } of writes) expect(tookMs).toBeLessThan(mostMs);
     });
 
   if (ownCopy === "dublin")
@@ -385,15 +389,17 @@ describe.each([
     if (isCut) for (const { text } of heartbeats) expect(JSON.parse(text)).toMatchObject({ cut_off: true });
   });
 
-  test("the first writes fail within 10 s, and writes work within 51 s after the repair", async () => {
+  test("the first writes fail within 10 s, and writes work in the stated time after the repair", async () => {
     const [first, heartbeats] = await stage.play([write, heartbeat], [[0, fault]], UNCACHED);
     if (isCut) for (const { status } of heartbeats) expect(status).toBe(503);
     for (const outcome of first) {
       expect(["503 no_quorum", "504 outcome_unknown"]).toContain(endOf(outcome));
-      expect(outcome.tookMs).toBeLessThan(11_000);
+      const waitMs = outcome.status === 504 ? 10_000 : IS_RESPONSIVE ? 2_000 : 3_000;
+      expect(outcome.tookMs, endOf(outcome)).toBeLessThan(waitMs + 1_000);
     }
     await stage.pass(2 * MINUTE_MS);
-    const [later] = await stage.play([write], [[51_000, () => stage.platform.outages.clear()]], UNCACHED);
+    const repair: Earlier = [IS_RESPONSIVE ? 5_000 : 51_000, () => stage.platform.outages.clear()];
+    const [later] = await stage.play([write], [repair], UNCACHED);
     expectEach(later.map(endOf), "ok");
   });
 

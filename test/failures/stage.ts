@@ -17,6 +17,8 @@ import { COPY_HEADER, VISIT_HEADER } from "../bench/visitors/events/scene.ts";
 import { serverOf } from "../bench/visitors/events/server.ts";
 import { userWorker } from "../bench/visitors/user-worker.ts";
 
+/** The files have `economy`. responsive.extra.planet.ts repeats the tests with the other profile. */
+export const IS_RESPONSIVE = process.env.FAILURES_PROFILE === "responsive";
 export const MINUTE_MS: DurationMs = 60_000;
 export const HOUR_MS: DurationMs = 60 * MINUTE_MS;
 /** The README's flag closes the shop, so another one shows a flag's age beside a visit. */
@@ -138,7 +140,9 @@ export class Stage {
   }
 
   private constructor() {
-    const deployed = deployable(String(federationFile("worker")), "federation.yaml");
+    const file = federationFile("worker");
+    if (IS_RESPONSIVE) file.setIn(["federation", "profile"], "responsive");
+    const deployed = deployable(String(file), "federation.yaml");
     const rules = { count: 1, meanLifeMs: Infinity, killed: 0, delaysStarts: true };
     this.platform = new Platform(deployed, rules, scheduler);
     this.federation = deployed.federation;
@@ -200,7 +204,7 @@ export class Stage {
     await this.pass(MINUTE_MS);
     const busy = this.newIsolate();
     const deadline = scheduler.now + 10 * MINUTE_MS;
-    for (let served = 0; served < 6; await this.pass(4_000)) {
+    for (let served = 0; served < 24; await this.pass(1_000)) {
       if (scheduler.now > deadline) throw new Error("the near copy has not regained its visitors");
       const { from } = await this.finish(() => busy.visit());
       served = from === this.near.id ? served + 1 : 0;

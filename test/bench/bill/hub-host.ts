@@ -56,6 +56,11 @@ export class HubHost implements Owner {
         storage: this.#storage(),
         blockConcurrencyWhile: (start: () => Promise<unknown>) => (started = start()),
         getWebSockets: () => [],
+        acceptWebSocket(socket: WebSocket) {
+          socket.accept();
+          socket.addEventListener("message", ({ data }) => hub.webSocketMessage(socket, data));
+          socket.addEventListener("close", () => hub.webSocketClose(socket));
+        },
         setWebSocketAutoResponse: () => undefined,
         abort(reason: string) {
           throw new Error(reason);

@@ -16,6 +16,7 @@ import { cableRoundTripMs } from "./cables.ts";
 import { type HostWork, type HubDisk, HubHost } from "./hub-host.ts";
 import { type Charge, FREE, type IsolateRules, Isolates, type Script } from "./isolates.ts";
 import type { Owner, Scheduler } from "./scheduler.ts";
+import { provideSockets } from "./sockets.ts";
 import { type CacheEntries, cacheStorage, type KvValues, kvNamespace } from "./stores.ts";
 import { Api, regionWorker, relayCheck, siteWorker } from "./worker-code.ts";
 
@@ -81,6 +82,7 @@ export const USER_KEY = "the key that signs the tokens of this benchmark";
 /** Cloudflare answers 522 after this time, if a server drops all packets. */
 export const SILENCE_MS: DurationMs = 19_000;
 export const PEER_KEY = "the key by which the hubs of this benchmark know each other";
+const LOST_AFTER_MS: DurationMs = 60_000;
 const CRON_EVERY_MS: DurationMs = 300_000;
 const ARRIVED_HEADER = "x-arrived-at";
 /** The syncs and reports of edges and the links of hubs, which a region's script only passes to a hub. */
@@ -111,6 +113,8 @@ export class Platform {
   /** Each region's script, by its host name. */
   readonly #regions = new Map<string, RegionScript>();
   readonly #siteEnv: SiteEnv;
+  /** Only hubs that stay awake get WebSockets, because the meters cannot count what those cost. */
+  readonly #hasSockets: boolean;
   #counts = noCounts();
   #countedSince: Millis;
 
@@ -131,6 +135,9 @@ export class Platform {
       fetch: fetchWith((request) => this.#fetch(request)),
       connectSocket: (address: string | SocketAddress) => this.#connect(address),
     });
+    this.#hasSockets = deployable.federation.settings.network.restMs === 0;
+    if (this.#hasSockets)
+      provideSockets(scheduler, { wayMs: (from, to) => this.#socketWayMs(from, to), givesUpMs: LOST_AFTER_MS });
     const countLine = (): void => {
       this.#counts.lines += 1;
     };
@@ -288,7 +295,7 @@ export class Platform {
           return this.#scheduler.callHub(this.#wayTo(hub), hub, () => Promise.reject(new Error("internal error")));
         if (this.#isCutFrom(hub.place)) return lostCall();
         const [request] = input;
-        if (request instanceof Request && request.headers.has("upgrade")) return this.#refuseUpgrade();
+        if (request instanceof Request && this.#refuses(request)) return this.#refuseUpgrade();
         const copied = method === "fetch" ? <T>(value: T): T => value : structuredClone;
         const sent = copied(input);
         const eachWayMs = this.#wayTo(hub);
@@ -304,6 +311,13 @@ export class Platform {
   #isCutFrom(hubAt: Coordinates): boolean {
     const { place } = this.#scheduler.owner;
     return place !== hubAt && this.#hasHubs(place) && [place, hubAt].some((it) => this.outages.has(it));
+  }
+
+  #socketWayMs(from: Owner, to: Owner): DurationMs | null {
+    const outages = [from, to].map(({ place }) => this.outages.get(place));
+    if (outages.includes("fail") || outages.includes("hang")) return null;
+    const joinsRegions = from.place !== to.place && this.#hasHubs(from.place) && this.#hasHubs(to.place);
+    return joinsRegions && outages.some(Boolean) ? null : roundTripMs(from.place, to) / 2;
   }
 
   #scriptNamed(wanted: string | undefined): RegionScript | undefined {
@@ -331,7 +345,7 @@ export class Platform {
     if (server) return this.#scheduler.call(this.#wayTo(server), server, () => server.answer(request));
     const script = this.#regions.get(host);
     if (!script) throw new Error(`${host} is not part of the simulation`);
-    if (request.headers.has("upgrade")) return this.#refuseUpgrade();
+    if (this.#refuses(request)) return this.#refuseUpgrade();
     // The data centre answers this path itself.
     if (pathname === "/cdn-cgi/trace")
       return this.#scheduler.call(1, { place }, () => new Response(`colo=${(place as DataCentre).colo ?? ""}\n`));
@@ -360,6 +374,10 @@ export class Platform {
   #invoke(script: Script, request: Request, place: DataCentre, charge: Charge): Promise<Response> {
     this.#counts.requests += 1;
     return this.isolates.invoke(script, arrivingAt(place, request), place, charge);
+  }
+
+  #refuses({ headers }: Request): boolean {
+    return !this.#hasSockets && headers.has("upgrade");
   }
 
   /** A link stays on HTTP after this. */
@@ -410,7 +428,7 @@ async function withLength(request: Request): Promise<Request> {
   return new Request(request, { body });
 }
 
-function lostCall(afterMs: DurationMs = 60_000): Promise<never> {
+function lostCall(afterMs: DurationMs = LOST_AFTER_MS): Promise<never> {
   return new Promise((_, reject) => setTimeout(() => reject(new Error("Network connection lost")), afterMs));
 }
 
