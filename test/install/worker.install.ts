@@ -117,7 +117,9 @@ test("two wranglers keep the data, give the console a port, and serve a list of 
   develop(federation.replace("8080", ports[8080]));
   await expect.poll(() => statusOf(`http://localhost:${ports[8080]}/console/`)).toBe(200);
   develop(`npx wrangler dev -c list.json --port ${ports[8787]}`);
-  await expect.poll(invoice).toBe("Back soon\n");
+  // Until the restarted hubs answer, the flag has its fallback, so a POST would use up numbers.
+  await expect.poll(async () => (await fetch(shop)).text()).toBe("Back soon\n");
+  expect(await invoice()).toBe("Back soon\n");
   await project.run(`npx mpreg state put shop/flags/closed false --url localhost:${ports[8080]}`);
   await expect.poll(invoice).toBe("Invoice 5\n");
 });
