@@ -58,6 +58,20 @@ test.each<[string, string[], number, Question]>([
   60_000,
 );
 
+test("ROUTE-95: a hub's health names the missing hubs", () => {
+  const world = new HubWorld(PLANET);
+  const health = (): unknown => {
+    world.ask("r-west", "health", { kind: "health" });
+    world.run(10);
+    return world.replies.get("health");
+  };
+  world.run(10_000);
+  expect(health()).not.toHaveProperty("value.missing_hubs");
+  world.kill("l-south");
+  restartAll(world);
+  expect(health()).toMatchObject({ value: { synced: true, missing_hubs: ["l-south"] } });
+});
+
 test("ROUTE-95: a region that was never deployed is not missing", () => {
   const world = new HubWorld(PLANET);
   for (const id of SOUTH) world.kill(id);

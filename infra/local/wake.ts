@@ -45,7 +45,10 @@ export async function wakeHubs(regions: readonly WakingRegion[], progress: (line
   );
 }
 
-/** A group accepts writes before all its hubs have the catalog, and until then those hubs refuse changes to clusters. */
+/**
+ * A group accepts writes before all its hubs have the catalog. Until then, those hubs refuse changes to clusters, and
+ * answer 503 instead of 404.
+ */
 export async function awaitSync(regions: readonly RegionAddress[], progress: (line: string) => void): Promise<void> {
   await Promise.all(
     regions.map((region) =>

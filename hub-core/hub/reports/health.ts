@@ -48,6 +48,8 @@ export interface Health {
   readonly removed?: true;
   /** False after a start, until the hub has received the other hubs' records. */
   readonly synced: boolean;
+  /** Present if the hub has stopped waiting without the records of these hubs. */
+  readonly missing_hubs?: readonly HubId[];
   readonly checks: {
     readonly gossip_protocol: HealthCheck;
     readonly membership_protocol: HealthCheck;
@@ -81,6 +83,7 @@ export function healthOf(hub: HealthParts, now: Millis): Health {
     draining: hub.registry.draining || hub.departure.state !== "running",
     ...(hub.decisions.exclusion() && { removed: true }),
     synced: hub.catchUp.isSynced(now),
+    ...(hub.missingHubs.all.length > 0 && { missing_hubs: hub.missingHubs.all }),
     checks,
   };
 }

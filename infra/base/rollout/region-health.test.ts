@@ -60,6 +60,14 @@ test("for a hub to be synced it may be degraded, but must have the catalog", asy
   expect([...(await troubles(region, { build: null, least: "synced" }))]).toEqual([["two", "is still catching up"]]);
 });
 
+test("a hub that lacks another's records is not synced, but does not hold up an update", async () => {
+  says = { one: healthy, two: { ...healthy, missing_hubs: ["top"] } };
+  expect([...(await troubles(region, { build: null, least: "synced" }))]).toEqual([
+    ["two", "lacks the records of top"],
+  ]);
+  expect([...(await troubles(region, NEW))]).toEqual([]);
+});
+
 test("waiting reports progress, ends when all hubs are healthy, and times out with the reasons", async () => {
   says = { one: healthy, two: { ...healthy, synced: false } };
   const seen: string[] = [];

@@ -20,7 +20,10 @@ export interface RegionAddress {
 export interface Wanted {
   /** The expected build id in `GET /health`. Null accepts any build. */
   readonly build: string | null;
-  /** `up` only requires a response, as in a first deployment. `synced` also requires the catalog, and `healthy` a quorum too. */
+  /**
+   * `up` only requires a response, as in a first deployment. `synced` also requires the records of all hubs. `healthy`
+   * requires the catalog and a quorum, but accepts missing records, so that an update is possible while a region is down.
+   */
   readonly least: "healthy" | "synced" | "up";
 }
 
@@ -114,6 +117,7 @@ async function troubleOf(
   if (build !== null && (health.build ?? null) !== build)
     return `runs build ${health.build ?? "unknown"}, not ${build}`;
   if (least === "healthy" ? health.status !== "healthy" : health.status === "unhealthy") return illness(health);
+  if (least === "synced" && health.missing_hubs) return `lacks the records of ${health.missing_hubs.join(", ")}`;
   return least !== "up" && health.synced === false ? "is still catching up" : null;
 }
 

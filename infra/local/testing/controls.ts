@@ -1,11 +1,14 @@
 /** The methods with which a test controls a federation on Miniflare. They run in Node and in the runtime. */
 import { fetchAsMpreg } from "../../../client/user-agent.ts";
 import { type AskedGroup, awaitGroups } from "../groups.ts";
+import { awaitSync } from "../wake.ts";
 import type { FederationControls } from "./miniflare-options.ts";
 
 export interface Setup {
   /** The base URL of each region. */
   readonly regions: Readonly<Record<string, string>>;
+  /** The hubs of each region. */
+  readonly hubs: Readonly<Record<string, readonly string[]>>;
   readonly groups: readonly AskedGroup[];
   readonly readyWithinMs: number;
   /** An admin's token, which also authorizes orders. */
@@ -13,9 +16,13 @@ export interface Setup {
 }
 
 export type Order =
-  | { readonly action: "kill" }
-  | { readonly action: "start" }
+  | { readonly action: "inspect" | "kill" | "start" }
   | { readonly action: "cut" | "heal"; readonly from: readonly string[] };
+
+/** A region's answer to every order. */
+export interface Condition {
+  readonly isCut: boolean;
+}
 
 /** Only the wrapper in `in-runtime/region.ts` serves this path. */
 export const ORDER_PATH = "/mpreg-testing/orders";
@@ -38,15 +45,18 @@ export function controlsOf(setup: Setup, probeToken = async (): Promise<string> 
     ]);
   };
   return {
-    ready: () => awaitWrites(setup, probeToken),
-    killRegion: async (region) => send(setup, known(region), { action: "kill" }),
-    startRegion: async (region) => send(setup, known(region), { action: "start" }),
+    async ready() {
+      await awaitWrites(setup, probeToken);
+      await awaitRecords(setup, probeToken);
+    },
+    killRegion: async (region) => void (await send(setup, known(region), { action: "kill" })),
+    startRegion: async (region) => void (await send(setup, known(region), { action: "start" })),
     cutRegion: (region, other) => change("cut", region, other),
     healRegion: (region, other) => change("heal", region, other),
   };
 }
 
-async function send({ regions, token }: Setup, region: string, order: Order): Promise<void> {
+async function send({ regions, token }: Setup, region: string, order: Order): Promise<Condition> {
   const init = { method: "POST", headers: { authorization: `Bearer ${token}` }, body: JSON.stringify(order) };
   const failed = `cannot ${order.action} ${region}`;
   const response = await fetchAsMpreg(regions[region] + ORDER_PATH, init).catch((cause: unknown) => {
@@ -54,6 +64,7 @@ async function send({ regions, token }: Setup, region: string, order: Order): Pr
     throw new Error(`${failed}, because its Worker does not answer. ${advice}`, { cause });
   });
   if (!response.ok) throw new Error(`${failed}: ${response.status} ${await response.text()}`);
+  return (await response.json()) as Condition;
 }
 
 /** The probes also start the hubs, because an edge wakes its hubs at its first request. */
@@ -67,4 +78,11 @@ async function awaitWrites({ groups, readyWithinMs }: Setup, token: () => Promis
   if (missing.size === 0) return;
   const reasons = [...missing].map(([group, reason]) => `${group}: ${reason}`);
   throw new Error(["these groups do not accept writes. Check that Miniflare runs all workers", ...reasons].join("\n"));
+}
+
+/** No records cross a cut, so waiting would only delay a test that has made one. */
+async function awaitRecords(setup: Setup, token: () => Promise<string>): Promise<void> {
+  const regions = Object.entries(setup.regions).map(([id, url]) => ({ id, url, hubs: setup.hubs[id] ?? [], token }));
+  const conditions = await Promise.all(regions.map(({ id }) => send(setup, id, { action: "inspect" })));
+  if (!conditions.some(({ isCut }) => isCut)) await awaitSync(regions, () => undefined);
 }

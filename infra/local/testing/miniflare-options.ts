@@ -63,7 +63,10 @@ export interface RegionFaults {
 
 /** In Cloudflare's vitest plugin, `env.FEDERATION` has the type `Fetcher & FederationControls`. */
 export interface FederationControls extends RegionFaults {
-  /** Starts the hubs, and resolves when every group accepts writes. In Node, call it after `await miniflare.ready`. */
+  /**
+   * Starts the hubs, and resolves when every group accepts writes. Unless a region is cut off, it also waits up to 30 s
+   * until the hubs have each other's records. In Node, call it after `await miniflare.ready`.
+   */
   ready(): Promise<void>;
 }
 

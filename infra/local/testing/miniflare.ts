@@ -45,8 +45,10 @@ export async function describeFederation(
     ...workerSecrets({ userKey: signing.key, peerKey: freshKey() }, security.previousSecretKeys),
     ...variables,
   };
+  const hubsOf = (id: string): string[] => federation.hubs.filter(({ region }) => region === id).map((hub) => hub.id);
   const setup: Setup = {
     regions,
+    hubs: Object.fromEntries(federation.regions.map(({ id }) => [id, hubsOf(id)])),
     groups: groupsOf(federation, (region) => regions[region] ?? ""),
     readyWithinMs: patienceMs(federation.hubs.length),
     token: tokens.admin,
@@ -57,13 +59,12 @@ export async function describeFederation(
   });
   const workers = federation.regions.map(({ id }): RegionWorker => {
     const name = scriptOf(id);
-    const hubs = federation.hubs.filter(({ region }) => region === id).map((hub) => hub.id);
     const texts = Object.entries({ MPREG_REGION: id, ...shared }).map(([key, value]) => [key, { type: "text", value }]);
     return {
       config: {
         name,
         ...compatibility(),
-        manifest: manifestOf(regionModule(setup, id, hubs), { "worker.mjs": script, "testing.mjs": testing }),
+        manifest: manifestOf(regionModule(setup, id), { "worker.mjs": script, "testing.mjs": testing }),
         env: {
           ...Object.fromEntries(texts),
           HUB: { type: "durable-object", worker: name, exportName: "HubObject" },
@@ -107,10 +108,10 @@ function manifestOf(main: string, imported: Readonly<Record<string, string>>): R
   return { mainModule: "main.mjs", modules: Object.fromEntries(modules) };
 }
 
-const regionModule = (setup: Setup, region: string, hubs: readonly string[]): string => `
+const regionModule = (setup: Setup, region: string): string => `
 import { withFaults } from "./testing.mjs";
 import * as script from "./worker.mjs";
-const wrapped = withFaults(script, ...${JSON.stringify([setup, region, hubs])});
+const wrapped = withFaults(script, ...${JSON.stringify([setup, region])});
 export * from "./worker.mjs";
 export const { Api, HubObject } = wrapped;
 export default wrapped.default;`;

@@ -3,7 +3,7 @@
  * so no signal can do that. The faults are variables of the isolate, in which workerd also runs the region's hubs.
  */
 import type { DurableObject, WorkerEntrypoint } from "cloudflare:workers";
-import { ORDER_PATH, type Order, type Setup } from "../controls.ts";
+import { type Condition, ORDER_PATH, type Order, type Setup } from "../controls.ts";
 import { breakable, failure, interceptFetch, isFailure, REFUSED } from "./connections.ts";
 
 interface Env {
@@ -25,7 +25,9 @@ interface Script {
 /** Names the region that sends a request. */
 const SENDER = "x-mpreg-testing-sender";
 
-export function withFaults(script: Script, { regions, token }: Setup, id: string, hubs: readonly string[]): Script {
+export function withFaults(script: Script, setup: Setup, id: string): Script {
+  const { regions, token } = setup;
+  const hubs = setup.hubs[id] ?? [];
   let state: "running" | "killed" | "starting" = "running";
   const cutFrom = new Set<string>();
   /** Counts the cuts from each region, and the kills under `id`, so that even a short fault breaks connections. */
@@ -54,6 +56,8 @@ export function withFaults(script: Script, { regions, token }: Setup, id: string
   async function obey(order: Order, env: Env): Promise<void> {
     const crashHubs = (): Promise<unknown> => Promise.allSettled(hubs.map((hub) => env.HUB.getByName(hub).crash()));
     switch (order.action) {
+      case "inspect":
+        return;
       case "kill":
         state = "killed";
         faults.set(id, faultsOf(id) + 1);
@@ -85,7 +89,7 @@ export function withFaults(script: Script, { regions, token }: Setup, id: string
         const isOrder = request.url.endsWith(ORDER_PATH) && request.headers.get("authorization") === `Bearer ${token}`;
         if (!isOrder) return guarded(request, () => script.default.fetch(request, edgeEnv(env), ctx));
         await obey(await request.json(), env);
-        return new Response(null, { status: 204 });
+        return Response.json({ isCut: cutFrom.size > 0 } satisfies Condition);
       },
       scheduled: (event, env) => script.default.scheduled(event, edgeEnv(env)),
     },

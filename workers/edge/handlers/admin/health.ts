@@ -37,6 +37,11 @@ export const healthSchema = z
     uptime_ms: z.number(),
     removed: z.literal(true).optional().openapi({ description: "Present if the hub's region was removed" }),
     draining: z.boolean(),
+    missing_hubs: z
+      .array(z.string())
+      .readonly()
+      .optional()
+      .openapi({ description: "Present if the hub has stopped waiting without the records of these hubs" }),
     checks: z.looseObject({ gossip_protocol: check, membership_protocol: check, consensus_manager: check }),
   })
   .openapi("Health");
@@ -143,7 +148,7 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     c.header("date", new Date().toUTCString());
     // The type of a loose schema admits no optional field.
     return c.json(
-      health as Omit<typeof health, "removed">,
+      health as Omit<typeof health, "missing_hubs" | "removed">,
       health.status === "unhealthy" || health.draining || health.removed ? 503 : 200,
     );
   })
