@@ -2,7 +2,7 @@
 # docker build --target agent --tag mpreg-agent .
 # docs/guides/INSTALL.md shows how to run them.
 
-FROM node:24-bookworm AS build
+FROM node:26-bookworm AS build
 WORKDIR /source
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
@@ -12,10 +12,9 @@ RUN node infra/build/package/main.ts
 RUN mkdir image && cp --recursive --parents --target-directory image \
     package.json dist/wrangler.toml LICENSE NOTICE infra/bin infra/topologies \
     dist/programs dist/console dist/worker/complete.js dist/worker/supervised-site.js dist/worker/gateway.js dist/LICENSES.md \
-    node_modules/workerd/package.json node_modules/workerd/lib node_modules/@cloudflare/workerd-linux-* \
-    node_modules/undici
+    node_modules/workerd/package.json node_modules/workerd/lib node_modules/@cloudflare/workerd-linux-*
 
-FROM node:24-bookworm-slim AS agent
+FROM node:26-bookworm-slim AS agent
 COPY --from=build /source/dist/mpreg-client /opt/mpreg
 # The user `node` of the base image. Kubernetes needs the number to verify runAsNonRoot.
 USER 1000:1000
@@ -24,7 +23,7 @@ HEALTHCHECK --interval=10s --timeout=5s --start-period=30s \
 ENTRYPOINT ["node", "/opt/mpreg/agent.js", "--health-port", "9465"]
 CMD ["--config", "/etc/mpreg/cluster.yaml"]
 
-FROM node:24-bookworm-slim AS node
+FROM node:26-bookworm-slim AS node
 # workerd verifies HTTPS endpoints with the system's certificates, which the slim image lacks.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/cert.pem
 COPY --from=build /source/image /opt/mpreg

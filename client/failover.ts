@@ -50,8 +50,7 @@ export interface SendOptions {
 }
 
 type Outcome =
-  | { readonly kind: "answered"; readonly response: Response }
-  | { readonly kind: "silent"; readonly error: unknown };
+  { readonly kind: "answered"; readonly response: Response } | { readonly kind: "silent"; readonly error: unknown };
 
 /** `gateway` is the error page of a gateway in front of the edge, for a request that a service may have got. */
 type Failure = "gateway" | "unsent" | "overloaded" | "limited" | "cut-off" | "failed";

@@ -51,7 +51,7 @@ function guarded(reader: ReadableStreamDefaultReader, signal: AbortSignal): Kept
 
 async function collect(reader: ReadableStreamDefaultReader<Uint8Array<ArrayBuffer>>): Promise<Blob | null> {
   const chunks: Uint8Array<ArrayBuffer>[] = [];
-  for (let bytes = 0; bytes <= KEPT_BYTES; ) {
+  for (let bytes = 0; bytes <= KEPT_BYTES;) {
     const { done, value } = await reader.read();
     if (done) return new Blob(chunks);
     chunks.push(value);

@@ -89,7 +89,7 @@ export async function lead(
   work: (held: Held) => unknown,
   { id = randomUuid(), ...options }: LeadOptions = {},
 ): Promise<void> {
-  for (let nextAt = 0; await pause(nextAt - steadyNow(), options.signal); ) {
+  for (let nextAt = 0; await pause(nextAt - steadyNow(), options.signal);) {
     nextAt = steadyNow() + ELECTION_EVERY_MS;
     await lock(name, work, { waiting: warnOfToken, ...options, value: { id } }).catch((error: unknown) => {
       const isLost = error instanceof LockError && error.code === "lock_lost" && error.key === name;

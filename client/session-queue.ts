@@ -43,7 +43,7 @@ export class SessionQueue {
     signal: AbortSignal,
   ): Promise<T | "refused"> {
     // A request that the hub had no room for keeps its age, so that all its waits count towards a refusal.
-    for (const since = steadyNow(); ; ) {
+    for (const since = steadyNow(); ;) {
       if (this.#hasRoom(priority)) this.#open += 1;
       else if (!(await this.#wait(priority, since, signal))) return "refused";
       try {

@@ -1,4 +1,4 @@
 /** Makes property tests repeatable. `SEED=7 npm test` tries other inputs. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 fc.configureGlobal({ seed: Number(process.env.SEED ?? 1) });

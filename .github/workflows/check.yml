@@ -61,7 +61,7 @@ jobs:
         # The tests of released storage check out the released commits.
         with: { persist-credentials: false, fetch-depth: 0 }
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with: { node-version: 24, cache: npm }
+        with: { node-version: 26, cache: npm }
       - run: npm ci --no-audit --no-fund
       - if: matrix.step == 'npm run test:planet' || matrix.step == 'npm run test:extra' || startsWith(matrix.step, 'npm run bench')
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends prometheus zsh fish wrk

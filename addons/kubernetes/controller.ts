@@ -127,7 +127,7 @@ class Controller implements AgentPart {
     const owned: ListedCluster[] = [];
     const namespace = this.#context.namespace ?? DEFAULT_NAMESPACE;
     // The list is sorted by id, and its cursor is an id.
-    for (let cursor: string | null = this.#prefix; cursor?.startsWith(this.#prefix); ) {
+    for (let cursor: string | null = this.#prefix; cursor?.startsWith(this.#prefix);) {
       const query: URLSearchParams = new URLSearchParams({ namespace, cursor, limit: "1000" });
       const page = (await this.#call("GET", `/api/clusters?${query}`)) as {
         clusters: ListedCluster[];

@@ -101,7 +101,7 @@ export class ServiceCluster {
   /** Reconciles the cluster in a loop until it is removed or the agent stops. */
   async run(): Promise<void> {
     const { stop, onRemoved } = this.#options;
-    for (let failures = 0; !stop.aborted; ) {
+    for (let failures = 0; !stop.aborted;) {
       if (this.#changed.signal.aborted) this.#changed = new AbortController();
       try {
         await (this.#wanted === null ? this.#remove() : this.#reconcile(this.#wanted));

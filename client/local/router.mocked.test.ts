@@ -1,5 +1,5 @@
 import { build } from "esbuild";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { tagSchema } from "../../hub-core/base/input/schemas.ts";
 import { MAX_SLICE_NAMES } from "../../hub-core/catalog/mirror/index.ts";
@@ -94,7 +94,7 @@ test("a local decision equals the edge's in every field", async () => {
     ids.mockRestore();
     expect(own).toEqual(theirs);
   };
-  await fc.assert(fc.asyncProperty(position, constraints, agrees));
+  await fc.assert(fc.property(position, constraints, agrees));
 });
 
 test("a query is read as the edge reads it, or else left to the edge", () => {
@@ -245,7 +245,7 @@ test("ROUTE-6: the edge and a local router find every tag that a registration ac
     text.filter((tag) => tagSchema.safeParse(tag).success),
     { minLength: 1, maxLength: 3 },
   );
-  const samples = [["zones=a,b"], ["a\\", "b"], ["a\\,b"], ...fc.sample(tags, 30)];
+  const samples = [["zones=a,b"], ["a\\", "b"], ["a\\,b"], ...(await fc.sample(tags, { numRuns: 30 }))];
   for (const [i, all] of samples.entries())
     edge.catalog.putCluster(clusterView(`t${i}`, { service: { name: "tagged", tags: [...all, `n${i}`] } }));
   const [remote, local] = [connect({ edges: edge.edges, transport: "http" }), await client()];

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { packBatch, ReorderBuffer, unpackBatch } from "./batch.ts";
 
 const frames = fc.array(fc.uint8Array({ minLength: 1, maxLength: 40 }), { maxLength: 5 });
 
-test("what is packed comes out as it went in", () => {
-  fc.assert(
+test("what is packed comes out as it went in", async () => {
+  await fc.assert(
     fc.property(fc.nat(), frames, (number, each) => {
       const sent = { number, frames: each.map((frame) => Uint8Array.from(frame)) };
       expect(unpackBatch(packBatch(sent).buffer)).toEqual(sent);

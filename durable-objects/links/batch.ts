@@ -37,7 +37,7 @@ export function unpackBatch(body: ArrayBuffer): Batch | null {
   if (body.byteLength < WORD_BYTES) return null;
   const view = new DataView(body);
   const frames: Uint8Array[] = [];
-  for (let at = WORD_BYTES; at < body.byteLength; ) {
+  for (let at = WORD_BYTES; at < body.byteLength;) {
     if (at + WORD_BYTES > body.byteLength) return null;
     const length = view.getUint32(at);
     at += WORD_BYTES;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, type Mock, test, vi } from "vitest";
 import { USER_AGENT } from "../../lib/version.ts";
 import { CallBudget, DEPTH_HEADER, MAX_CALL_DEPTH, MAX_PEER_CONNECTIONS, type Transport } from "./call-budget.ts";
@@ -73,9 +73,9 @@ test("a call that times out while it waits is never sent", async () => {
   expect(hub.sent).toEqual([]);
 });
 
-test("REST-4: after any events, the requested alarms get every call sent, and none is too deep", () => {
+test("REST-4: after any events, the requested alarms get every call sent, and none is too deep", async () => {
   const event = fc.oneof(fc.constantFrom("stub", "network"), fc.integer({ min: 2, max: 16 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 60, size: "max" }), (events) => {
       const hub = new Caller();
       hub.budget.invokedBySocket();

@@ -26,8 +26,7 @@ export interface PeerClaims extends PeerProof {
 }
 
 export type Verified =
-  | { readonly ok: true; readonly claims: PeerClaims }
-  | { readonly ok: false; readonly reason: PeerRefusal };
+  { readonly ok: true; readonly claims: PeerClaims } | { readonly ok: false; readonly reason: PeerRefusal };
 
 export interface PeerTokensOptions {
   readonly federation: string;

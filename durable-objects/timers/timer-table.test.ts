@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { MAX_TIMERS, TimerTable } from "./timer-table.ts";
 
@@ -37,11 +37,11 @@ test("a table past its limit refuses a new name and still takes the old ones", (
   expect(table.takeDue(6_999)).toHaveLength(MAX_TIMERS - 1);
 });
 
-test("no timer is lost and none fires early, whatever the order of settings", () => {
+test("no timer is lost and none fires early, whatever the order of settings", async () => {
   const settings = fc.array(fc.record({ name: fc.constantFrom("a", "b", "c", "d"), at: fc.nat(1_000) }), {
     maxLength: 30,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(settings, fc.nat(1_000), (each, now) => {
       const table = new TimerTable();
       const newest = new Map<string, number>();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { LATE_MS, NEAR_MS, planWake, SAFETY_NET_MS } from "./wake-plan.ts";
 
@@ -76,9 +76,9 @@ describe("an object that may rest", () => {
   });
 });
 
-test("every timer is covered by an in-memory timer or by an alarm within the allowed delay", () => {
+test("every timer is covered by an in-memory timer or by an alarm within the allowed delay", async () => {
   const time = fc.integer({ min: NOW - 100_000, max: NOW + 100_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(time, fc.option(time), fc.constantFrom(0, REST_MS), (earliest, armedAt, restMs) => {
       const { memoryAt, alarmAt } = planWake({ earliest, armedAt, restMs, isWorking: false }, NOW);
       const rings = alarmAt ?? armedAt ?? Number.POSITIVE_INFINITY;

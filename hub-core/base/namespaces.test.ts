@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { covers, coversKey, coversKeysUnder } from "./namespaces.ts";
 
@@ -9,7 +9,7 @@ test("a namespace limit matches exact names and prefixes that end in *", () => {
   expect([covers(null, "any"), covers([], "any"), covers(["*"], "any")]).toEqual([true, false, true]);
 });
 
-test("a key's first segment is its namespace; a prefix is covered when every key under it is", () => {
+test("a key's first segment is its namespace; a prefix is covered when every key under it is", async () => {
   const limit = ["payments", "web-*"];
   for (const prefix of ["payments/", "payments/a", "web-", "web-1", "web-1/x"])
     expect(coversKeysUnder(limit, prefix), prefix).toBe(true);
@@ -17,7 +17,7 @@ test("a key's first segment is its namespace; a prefix is covered when every key
     expect(coversKeysUnder(limit, prefix), prefix).toBe(false);
   const word = fc.string({ unit: fc.constantFrom("a", "b", "/"), maxLength: 4 });
   const name = fc.constantFrom("a", "ab", "b", "a*", "b*", "ab*");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(name), word, word, (names, prefix, rest) => {
       if (coversKeysUnder(names, prefix)) expect(coversKey(names, prefix + rest)).toBe(true);
     }),

@@ -456,7 +456,7 @@ export class Agent implements AgentPart {
     const endsAt = Math.max(timeoutAt + delayMs, steadyNow() + this.#spreadMs);
     const when = delayMs > 0 ? ` after ${Math.ceil(this.#spreadMs / 1_000)} s` : "";
     log("draining", `${file.clusterId} drains: no new traffic${when}`);
-    for (let last = 0; ; ) {
+    for (let last = 0; ;) {
       // The successor has ended the drain, so an open tunnel would get new requests.
       if (this.#hasLeft() && this.#tunnel) {
         await this.#tunnel.close(endsAt - steadyNow());
@@ -502,7 +502,7 @@ export class Agent implements AgentPart {
   async #handOver(): Promise<void> {
     const socket = this.#socket;
     if (!socket || socket.lacksIdentities) return;
-    for (const startedAt = steadyNow(); steadyNow() < startedAt + HANDOVER_MS; ) {
+    for (const startedAt = steadyNow(); steadyNow() < startedAt + HANDOVER_MS;) {
       const answer = await socket.ask("handover").catch(() => null);
       if (!answer?.body?.has_standby || !(await pause(STANDBY_POLL_MS, socket.ended))) return;
       if (steadyNow() < startedAt + QUICK_HANDOVER_MS) continue;

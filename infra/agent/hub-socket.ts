@@ -74,7 +74,7 @@ export class HubSocket {
 
   /** Leaves out fields that are null, and fields that the hub turns out not to know. */
   async ask(type: string, more: object = {}): Promise<Answer> {
-    for (let omitted = this.#unknownFields; ; ) {
+    for (let omitted = this.#unknownFields; ;) {
       const fields = Object.entries(more).filter(([name, value]) => value !== null && !omitted.includes(name));
       const message = { type, seq: ++this.#seq, ...Object.fromEntries(fields) };
       const answer = await this.#send(message.seq, JSON.stringify(message));

@@ -58,7 +58,7 @@ export class Promotions implements AgentPart {
 
   async run(): Promise<void> {
     const { stop, log } = this.#context;
-    for (let hasFailed = false; !stop.aborted; ) {
+    for (let hasFailed = false; !stop.aborted;) {
       const list = await this.#list().catch((error: unknown) => {
         if (!hasFailed && !stop.aborted) log("promotion_unknown", `cannot ask for promotions: ${reasonOf(error)}`);
       });

@@ -1,13 +1,11 @@
 #!/usr/bin/env node
-// An installation runs the built code. A clone runs TypeScript, for which a Node before 22.18 hands over to the one in node_modules.
+// An installation runs the built code. A clone runs TypeScript, for which a Node before 26 hands over to the one in node_modules.
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import nodeModule from "node:module";
 import { fileURLToPath } from "node:url";
 import "./npm-shell.js";
 import { startReaper } from "./reaper.js";
-
-const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
 
 const isClone = existsSync(new URL("../cli/main.ts", import.meta.url));
 
@@ -25,14 +23,14 @@ if (!isClone) {
     process.exit(1);
   }
   await import(built);
-} else if (major > 22 || (major === 22 && minor >= 18)) {
+} else if (Number.parseInt(process.versions.node, 10) >= 26) {
   nodeModule.enableCompileCache();
   await import("../cli/main.ts");
 } else {
   const own = fileURLToPath(new URL("../../node_modules/.bin/node", import.meta.url));
   if (!existsSync(own)) {
     console.error(
-      `mpreg needs Node 22.18 or later, and this is ${process.versions.node}: run npm ci first, which brings one.`,
+      `mpreg needs Node 26 or later, and this is ${process.versions.node}: run npm ci first, which brings one.`,
     );
     process.exit(1);
   }

@@ -21,7 +21,7 @@ import { planEdgeCopies } from "../deploy/copy-namespaces.ts";
 import { hiddenOf } from "../deploy/login.ts";
 import { hubsOf } from "../deploy/plan.ts";
 import { writeWorkspace } from "../deploy/workspace.ts";
-import { AT_ONCE, DEPLOY, liveVersion, nodeObstacle, wrangler } from "../deploy/wrangler.ts";
+import { AT_ONCE, DEPLOY, liveVersion, wrangler } from "../deploy/wrangler.ts";
 import { control } from "../local/control-client.ts";
 import type { FederationState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
@@ -98,8 +98,6 @@ export async function deployedFleet(topology: string, stateDir: string, given: s
     return { id, url: url ?? "", hubs: hubsOf(federation, id), token: () => token, tiers };
   });
   const prepare = async (chosen: readonly string[], consent: Consent): Promise<void> => {
-    const obstacle = nodeObstacle();
-    if (obstacle !== null) throw usageError(`an update on Cloudflare needs ${obstacle}`);
     const account = await openAccount(deployable);
     // The key needs no check here, because a region refuses the drain if the token is not its own.
     if (previous === null) await refuseForeignRegions(account, federation.name, regions, undefined);

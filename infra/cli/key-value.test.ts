@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { describedValue, parseValue } from "./key-value.ts";
 
@@ -71,9 +71,9 @@ test("what was stored is described so that a text is not taken for a number", ()
   expect(describedValue("x".repeat(100))).toHaveLength('the text "'.length + 60);
 });
 
-test("any number that is typed comes out with the same characters, as a number or as text", () => {
+test("any number that is typed comes out with the same characters, as a number or as text", async () => {
   const digits = fc.string({ unit: fc.constantFrom(..."0123456789.eE+-"), minLength: 1, maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(digits, (typed) => {
       const value = parseValue(typed);
       expect(typeof value === "string" ? value : JSON.stringify(value)).toBe(typed);

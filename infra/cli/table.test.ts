@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import stringWidth from "string-width";
 import { expect, test } from "vitest";
 import { firstOf, fitted, table, widthOf, wrapped } from "./table.ts";
@@ -37,10 +37,10 @@ test("where space is short the spare columns go first, the most spare of them be
   expect(table(spare, rows, 14)).toContain("abcdefgh");
 });
 
-test("text is broken between words, and every word stays whole", () => {
+test("text is broken between words, and every word stays whole", async () => {
   expect(wrapped("→ a in b: 46.9 ms", "  ", 10)).toBe("→ a in b:\n  46.9 ms");
   expect(wrapped("  http://127.0.0.1:8080/c/a", "  ", 10)).toBe("  http://127.0.0.1:8080/c/a");
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.stringMatching(/^[a-z]{1,9}$/), { minLength: 1 }),
       fc.integer({ min: 12, max: 40 }),
@@ -57,8 +57,8 @@ test("control characters never reach the terminal", () => {
   expect(table(columns, [{ id: "a\u001b[31m", n: 1 }], 80)).not.toContain("\u001b");
 });
 
-test("fitted columns are within the width whenever the least widths are", () => {
-  fc.assert(
+test("fitted columns are within the width whenever the least widths are", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.integer({ min: 1, max: 80 }), { minLength: 1, maxLength: 8 }),
       fc.integer({ min: 10, max: 200 }),

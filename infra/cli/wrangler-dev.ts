@@ -18,7 +18,6 @@ import {
   REGISTRY_VARIABLE,
   wranglerFolder,
 } from "../deploy/repository-files.ts";
-import { nodeObstacle } from "../deploy/wrangler.ts";
 import { afterCommand } from "./after-command.ts";
 import { nearbyProjectAdvice } from "./project.ts";
 
@@ -38,8 +37,6 @@ async function open(): Promise<Target> {
     throw usageError(
       `--url wrangler works only in the folder in which mpreg init --worker or mpreg plan --write ran${nearbyProjectAdvice()}`,
     );
-  const obstacle = nodeObstacle();
-  if (obstacle) throw usageError(`--url wrangler needs ${obstacle}`);
   if (folder.workerConfig?.endsWith(CF_CONFIG)) process.env[REGISTRY_VARIABLE] ??= inProject(REGISTRY);
   const fetch = await bindTo(script);
   const answer = await fetch(`${URL_IN_BINDING}/health`, {}).catch(() => null);

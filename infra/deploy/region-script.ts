@@ -42,7 +42,7 @@ async function modulesIn(directory: string): Promise<string[]> {
   return (await readdir(join(directory, MODULES))).map((name) => `${MODULES}/${name}`);
 }
 
-export async function readScript(directory: string): Promise<ScriptFiles> {
+async function readScript(directory: string): Promise<ScriptFiles> {
   const names = [MAIN_MODULE, `${MAIN_MODULE}.map`, ...(await modulesIn(directory))];
   const files = names.map(async (name) => [name, await readFile(join(directory, name), "utf8")]);
   return Object.fromEntries(await Promise.all(files));

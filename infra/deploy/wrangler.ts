@@ -27,13 +27,6 @@ export class WranglerFailed extends Error {}
 const TOLD_LINES = 20;
 const HOST_HAS_RECORD = "[code: 100117]";
 
-/** Null when this Node can run wrangler. Otherwise, what is missing and how to get it. */
-export function nodeObstacle(version = process.versions.node): string | null {
-  const [major = 0, minor = 0] = version.split(".").map(Number);
-  if (major > 22 || (major === 22 && minor >= 19)) return null;
-  return `Node 22.19 or later for wrangler (this is ${version}): update Node, or begin the command with npx --yes --package node@24 mpreg`;
-}
-
 export async function wrangler(
   tool: Wrangler,
   region: string,

@@ -39,7 +39,7 @@ function takeFrom(file: string, from: number): Buffer {
   const descriptor = openSync(file, "r+");
   try {
     const chunks: Buffer[] = [];
-    for (let at = from; ; ) {
+    for (let at = from; ;) {
       const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
       const length = readSync(descriptor, chunk, 0, CHUNK_BYTES, at);
       chunks.push(chunk.subarray(0, length));

@@ -90,7 +90,7 @@ export function withCheckedLength(request: WebUpload): Upload {
       if (length > MOST_KEPT_BYTES) return counted(reader, maxBytes, now, false, length);
       try {
         const bytes = new Uint8Array(length);
-        for (let at = 0; ; ) {
+        for (let at = 0; ;) {
           const { done, value } = await reader.read();
           if (done) return at === 0 ? NO_BODY : { kind: "kept", bytes };
           bytes.set(value, at);

@@ -277,7 +277,7 @@ export class VisitChoice implements Choice {
     if (!isLost || isDue(own)) return undefined;
     if (own.state === "suspect" && preferred && !this.#cautionOf(preferred)) return preferred;
     // No peer is known to work, and any of them may be repaired first. The router names only a few at a time.
-    for (const passed: ClusterId[] = []; passed.length < MAX_PEERS_TRIED; ) {
+    for (const passed: ClusterId[] = []; passed.length < MAX_PEERS_TRIED;) {
       const next = health.rankAtOnce(passed);
       const due = next.find((each) => !isSameEndpoint(each, own) && !health.isStopped(each.cluster_id) && isDue(each));
       if (due || next.length === 0) return due;

@@ -121,7 +121,7 @@ test("a written proposal is decided at once, a ballot when it was voted on", asy
 test("keys are paginated without duplicates", async () => {
   for (let i = 0; i < 5; i++) await write("PUT", `/api/state/p/${i}`, i);
   const seen: string[] = [];
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const response = await edge.send(`/api/state?prefix=p/&limit=2${cursor && `&cursor=${cursor}`}`, {
       role: "viewer",
     });

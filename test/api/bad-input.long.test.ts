@@ -1,5 +1,5 @@
 /** Fuzzes every operation of the OpenAPI document. No input may crash the edge, and rejected input changes nothing. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { apiDocument } from "../../workers/edge/app.test-helper.ts";
 import { MAX_BODY_BYTES } from "../../workers/edge/filters/http/index.ts";
@@ -158,7 +158,7 @@ test.each(operations.map((each) => [`${each.method.toUpperCase()} ${each.path}`,
     );
     const bodies = goodBody === undefined ? fc.constant(undefined) : spoiled(goodBody);
     await fc.assert(
-      fc.asyncProperty(ids, queries, bodies, async (id, search, body) => {
+      fc.property(ids, queries, bodies, async (id, search, body) => {
         const before = edge.catalog();
         const response = await edge.send(urlOf(path, id, search), {
           method: method.toUpperCase(),

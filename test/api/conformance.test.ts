@@ -165,7 +165,7 @@ test("the OpenAPI document correctly describes strings and backup values", () =>
 test("clusters are paginated without duplicates", async () => {
   for (let i = 0; i < 5; i++) await register({ ...CLUSTER, cluster_id: `c-${i}` });
   const seen: string[] = [];
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const response = await edge.send(`/api/clusters?limit=2${cursor && `&cursor=${cursor}`}`, { role: "viewer" });
     const page = clusterPageSchema.parse(await response.json());
     seen.push(...page.clusters.map(({ cluster_id }) => cluster_id));

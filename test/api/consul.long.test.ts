@@ -1,5 +1,5 @@
 /** Consul's API shares its data, namespaces and limits with MPREG's own. test/interop compares it with Consul. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, expect, test } from "vitest";
 import { fromJson, toJson } from "../../addons/consul/edge/keys/values.ts";
 import { BY_AGENT, NODE_HEADER } from "../../addons/consul/formats/index.ts";
@@ -40,13 +40,13 @@ test("both APIs show the same keys, with all digits", async () => {
   expect([(await send("GET /v1/kv/a?raw")).text, (await send("GET /v1/kv/b?raw")).text]).toEqual(["1e2", "ü"]);
 });
 
-test("any bytes survive their storage as JSON", () => {
+test("any bytes survive their storage as JSON", async () => {
   const texts = fc.oneof(
     fc.json(),
     fc.string({ unit: "binary" }),
     fc.constantFrom("\ufeff1", "1e999", "-0", '{"$consul":{}}'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.uint8Array(),

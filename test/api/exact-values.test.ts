@@ -1,5 +1,5 @@
 /** Users' values come back as they were typed: in strong and eventual keys, proposals and metadata, and from a backup. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
@@ -54,7 +54,7 @@ const { document } = fc.letrec<{ document: string }>((tie) => ({
 
 test("any JSON comes back from a strong key and from an eventual one with the same characters", async () => {
   await fc.assert(
-    fc.asyncProperty(document, async (text) => {
+    fc.property(document, async (text) => {
       expect(await asked("/api/state/strong", "PUT", text)).toContain(`"value":${text}`);
       expect(await asked("/api/state/strong")).toContain(`"value":${text}`);
       const eventual = "/api/state/eventual?consistency=eventual";

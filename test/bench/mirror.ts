@@ -74,7 +74,7 @@ function measure(clusters: number): (string | number)[] {
   const answers: MirrorAnswer[] = [];
   const asking: number[] = [];
   const taking: number[] = [];
-  for (let isCurrent = false; !isCurrent; ) {
+  for (let isCurrent = false; !isCurrent;) {
     const asked = timed(() => source.since(first.request));
     const taken = timed(() => first.hear(asked.value));
     isCurrent = taken.value;

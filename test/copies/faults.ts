@@ -49,7 +49,7 @@ export class Faults {
     ];
     this.#backup = await this.#operator.backUp();
     await grow();
-    for (const until = this.#stage.now() + forMs; this.#stage.now() < until; ) {
+    for (const until = this.#stage.now() + forMs; this.#stage.now() < until;) {
       await this.#operator.paused(async () => this.#saveCheckpoint());
       await sleep(between(random, 20, 150));
       await random.pick(faults)?.();

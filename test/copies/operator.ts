@@ -96,7 +96,7 @@ export class Operator {
 
   /** Registers further clusters. All offer one large service, and each offers one of many small ones. */
   async grow(count: number): Promise<void> {
-    for (const end = this.#fleet + count; this.#fleet < end; ) {
+    for (const end = this.#fleet + count; this.#fleet < end;) {
       const region = this.#random.pick(this.#regions) as Federation["regions"][number];
       const entries = Array.from({ length: Math.min(BATCH, end - this.#fleet) }, () => {
         const number = this.#fleet++;

@@ -180,7 +180,7 @@ export class Stage {
 
   /** Waits until the near copy has passed its next check. */
   async nextCheck(): Promise<void> {
-    for (const before = this.#checks; this.#checks === before; ) await sleep(500);
+    for (const before = this.#checks; this.#checks === before;) await sleep(500);
   }
 
   newIsolate(): Quiet {

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Miniflare } from "miniflare";
 import addressparser from "nodemailer/lib/addressparser";
 import { SMTPServer, type SMTPServerOptions } from "smtp-server";
@@ -152,7 +152,12 @@ test("only a temporary refusal is retried, and none shows the server's text", as
 });
 
 test("CONFIG-56: every accepted recipient gets the message under its name", async () => {
-  const names = ["On call (EU", "a\\", "US$ [x", ...fc.sample(awkward, 100).map((text) => `a${text}z`)];
+  const names = [
+    "On call (EU",
+    "a\\",
+    "US$ [x",
+    ...(await fc.sample(awkward, { numRuns: 100 })).map((text) => `a${text}z`),
+  ];
   const accepted = names
     .map((name, i) => ({ name, address: `o'$+${i}@shop.example` }))
     .filter(({ name, address }) => mailboxSchema.safeParse(`${name} <${address}>`).success);

@@ -75,7 +75,7 @@ test("what a cluster compressed arrives compressed, and whole", async () => {
     (resolve, reject) => {
       get(new URL("/proxy/pages/", us.url).href, { headers: { "accept-encoding": "gzip" } }, (response) => {
         const parts: Buffer[] = [];
-        response.on("data", (part) => parts.push(part));
+        response.on("data", (part: Buffer) => parts.push(part));
         response.on("end", () => resolve({ headers: response.headers, bytes: Buffer.concat(parts) }));
       }).on("error", reject);
     },
@@ -178,7 +178,7 @@ async function rawCluster(id: string, answer: Buffer): Promise<Buffer[]> {
   const server = createTcpServer((socket) => {
     socket
       .on("error", () => socket.destroy())
-      .once("data", (bytes) => {
+      .once("data", (bytes: Buffer) => {
         asked.push(bytes);
         socket.end(answer);
       });
@@ -194,7 +194,7 @@ function exchange(request: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const parts: Buffer[] = [];
     const socket = connect({ port: Number(us.url.port), host: us.url.hostname });
-    socket.on("error", reject).on("data", (part) => parts.push(part));
+    socket.on("error", reject).on("data", (part: Buffer) => parts.push(part));
     socket.on("close", () => resolve(Buffer.concat(parts).toString("latin1")));
     socket.write(Buffer.from(request.replaceAll("\n", "\r\n"), "latin1"));
   });

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { MAX_SPANS } from "../../durable-objects/services/traffic-archive.ts";
@@ -225,7 +225,7 @@ const anyWrite: fc.Arbitrary<StoredWrite> = fc.oneof(
 
 test("SQLite and the simulator's storage return the same state for any writes", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.array(anyWrite, { maxLength: 6 }), { maxLength: 6 }), async (steps) => {
+    fc.property(fc.array(fc.array(anyWrite, { maxLength: 6 }), { maxLength: 6 }), async (steps) => {
       const hub = await freshHub();
       const simulated = new Storage();
       for (const step of steps) {

@@ -1,4 +1,4 @@
-/** The package `mpreg-client` on the oldest supported Node. */
+/** The package `mpreg-client`. Programs with the client run on the oldest Node that it supports. */
 import { Resolver } from "node:dns/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, inject, onTestFinished, test } from "vitest";
@@ -8,10 +8,12 @@ import { freePort } from "../ports.ts";
 import { Project } from "./project.ts";
 import { background, CLUSTER_FILE } from "./services.ts";
 
+const OLD_NODE = `'${join(inject("oldNode"), "node")}'`;
+
 let project: Project;
 
 beforeAll(async () => {
-  project = await Project.empty(inject("nodes")[20]);
+  project = await Project.empty();
   await project.run(`npm install '${inject("sources").client}'`);
 });
 
@@ -19,6 +21,10 @@ afterAll(() => project.remove());
 
 test("it installs no runtime", async () => {
   expect(await project.run("ls node_modules")).toBe("hono\nmpreg-client\n");
+});
+
+test("on an older Node, the agent names the version that it needs", async () => {
+  await expect(project.run(`${OLD_NODE} node_modules/.bin/mpreg-agent --help`)).rejects.toThrow("needs Node 26");
 });
 
 test("a program in TypeScript and a DNS client find the cluster that the agent has registered", async () => {
@@ -36,7 +42,7 @@ test("a program in TypeScript and a DNS client find the cluster that the agent h
     console.log(clusters.map((cluster) => cluster.cluster_id).join(), chosen.url);`;
   await project.write("program.ts", program);
   await project.run(`'${join(root, "node_modules/.bin/tsc")}' --strict --module nodenext program.ts`);
-  await expect.poll(() => project.run("node program.js")).toContain("orders-paris http://127.0.0.1:3000");
+  await expect.poll(() => project.run(`${OLD_NODE} program.js`)).toContain("orders-paris http://127.0.0.1:3000");
   const resolver = new Resolver();
   resolver.setServers([`127.0.0.1:${dnsPort}`]);
   await expect.poll(() => resolver.resolveSrv("orders.service.mpreg")).toMatchObject([{ port: 3000 }]);
@@ -56,7 +62,7 @@ test("the client and the agent keep routing after their edge is killed", async (
       console.log(chosen?.cluster_id, data_age_ms > 6000 ? "old" : "fresh", decision_id);
     }, 200);`;
   await project.write("local.js", program);
-  const client = background(project, "node local.js");
+  const client = background(project, `${OLD_NODE} local.js`);
   const proxied = async (init: RequestInit): Promise<string> => {
     const response = await fetch(`http://127.0.0.1:${port}/proxy/checkout/basket`, init);
     await response.arrayBuffer();
@@ -77,5 +83,5 @@ test("the client and the agent keep routing after their edge is killed", async (
 test("installed under the name mpreg, it provides mpreg/client", async () => {
   await project.run(`npm install 'mpreg@file:${inject("sources").client}'`);
   await project.write("alias.js", 'import { connect } from "mpreg/client"; console.log(typeof connect);');
-  expect(await project.run("node alias.js")).toBe("function\n");
+  expect(await project.run(`${OLD_NODE} alias.js`)).toBe("function\n");
 });

@@ -9,17 +9,15 @@ import { Project } from "./project.ts";
 import { background, CLUSTER_FILE, expectSite, nodeFile, statusOf } from "./services.ts";
 
 describe.each([
-  { source: "git", node: 20, topology: "--topology shop.yaml" },
-  { source: "tarball", node: 22, topology: "--topology shop.yaml" },
-  { source: "tarball", node: 24, topology: "" },
-] as const)("from $source on Node $node", ({ source, node, topology }) => {
+  { source: "git", topology: "--topology shop.yaml" },
+  { source: "tarball", topology: "" },
+] as const)("from $source", ({ source, topology }) => {
   let project: Project;
   const mpreg = (args: string): Promise<string> => project.run(`npx mpreg ${args}`);
 
   beforeAll(async () => {
-    project = await Project.empty(inject("nodes")[node]);
+    project = await Project.empty();
     await project.run(`npm install '${inject("sources")[source]}' && cp node_modules/mpreg/examples/testing/*.* .`);
-    expect(await project.run("npx --call 'node --version'")).toContain(`v${node}.`);
   });
 
   afterAll(() => project.remove());
@@ -87,15 +85,19 @@ describe.each([
     }
   });
 
-  test("plan and deploy --dry-run work, and name a Node that is too old for wrangler", async () => {
+  test("plan and deploy --dry-run work", async () => {
     expect(await mpreg("plan")).toContain("7 regions");
     // Without npx, node_modules/.bin is not on the PATH. A global installation runs that way.
     const output = await project.run("node_modules/.bin/mpreg deploy --dry-run --region eu-west");
     expect(output).toMatch(/eu-west .* KiB/);
-    expect(output.includes("missing: Node 22.19 or later")).toBe(node === 20);
   });
 
-  if (node === 20) {
+  test("on an older Node, the command names the version that it needs", async () => {
+    const status = project.run(`'${inject("oldNode")}/node' node_modules/.bin/mpreg status`);
+    await expect(status).rejects.toThrow("needs Node 26 or later, and this is 20.");
+  });
+
+  if (source === "git") {
     test("the example for node:test passes", async () => {
       expect(await project.run("node --test node.test.mjs")).toContain("pass 1");
     });
@@ -108,15 +110,13 @@ describe.each([
       await expect.poll(() => statusOf(regions["eu-west"]).catch(() => "gone")).toBe("gone");
       await expect.poll(() => existsSync(logs)).toBe(false);
     });
-  }
 
-  if (node === 22) {
     test("the example for Miniflare passes", async () => {
       expect(await project.run("node --test miniflare.test.mjs")).toContain("pass 1");
     });
   }
 
-  if (node === 24) {
+  if (source === "tarball") {
     test("the example for vitest passes", async () => {
       await project.run(`npm install vitest@${manifest.devDependencies.vitest} vite@${manifest.devDependencies.vite}`);
       expect(await project.run("npx vitest run vitest.test.mjs")).toContain("1 passed");

@@ -1,6 +1,6 @@
 /** Builds what users install from, once for all tests. */
 import { cp, readFile } from "node:fs/promises";
-import { dirname, join, matchesGlob, relative } from "node:path";
+import { join, matchesGlob, relative } from "node:path";
 import type { TestProject } from "vitest/node";
 import manifest from "../../package.json" with { type: "json" };
 import { root } from "../conventions/source-files.ts";
@@ -12,8 +12,8 @@ declare module "vitest" {
     sources: Readonly<Record<"tarball" | "git" | "client", string>>;
     /** The working tree without the files of .dockerignore. */
     checkout: string;
-    /** The folder with the `node` of each major version. */
-    nodes: Readonly<Record<20 | 22 | 24, string>>;
+    /** The folder with the `node` of version 20, on which the client runs and the commands refuse to. */
+    oldNode: string;
   }
 }
 
@@ -27,7 +27,7 @@ export default async function setup(tests: TestProject): Promise<() => Promise<v
   const node = `npm:node-${process.platform}-${process.arch}`;
   await Promise.all([
     shared.run(`git init --bare mpreg.git && ${git} add --all && ${git} commit --no-gpg-sign --message test`),
-    shared.run(`npm install --no-bin-links node20@${node}@20.20.2 node22@${node}@22.22.0`),
+    shared.run(`npm install --no-bin-links node20@${node}@20.20.2`),
     new Project(root).run(`npm_config_pack_destination='${shared.folder}' npm run packages`),
   ]);
   tests.provide("checkout", checkout);
@@ -36,10 +36,6 @@ export default async function setup(tests: TestProject): Promise<() => Promise<v
     client: shared.path(`mpreg-client-${manifest.version}.tgz`),
     git: `git+file://${shared.path("mpreg.git")}`,
   });
-  tests.provide("nodes", {
-    20: shared.path("node_modules/node20/bin"),
-    22: shared.path("node_modules/node22/bin"),
-    24: dirname(process.execPath),
-  });
+  tests.provide("oldNode", shared.path("node_modules/node20/bin"));
   return () => shared.remove();
 }

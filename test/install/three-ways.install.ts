@@ -167,7 +167,7 @@ describe("a missing step gives the message that the guide for wrangler lists", (
   test("before the first upload", async () => {
     const { project, cloudflare, type } = user;
     // Node 20 cannot preload the stand-in's TypeScript, so this must be the dry run.
-    await expectRefusal(edited(dryRun, /^/, `NODE_OPTIONS= PATH='${inject("nodes")[20]}':$PATH `), "Node.js");
+    await expectRefusal(edited(dryRun, /^/, `NODE_OPTIONS= PATH='${inject("oldNode")}':$PATH `), "Node.js");
     await expectRefusal(dryRun, "No environment");
     await type(init);
     await expectRefusal(upload, "could not reach");

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../../hub-core/base/random.ts";
 import { explained } from "./brute-force.test-helper.ts";
@@ -18,8 +18,8 @@ const plans = fc.record({
   refused: fc.constantFrom(0, 0.1),
 });
 
-test("every history of a right store is accepted", () => {
-  fc.assert(
+test("every history of a right store is accepted", async () => {
+  await fc.assert(
     fc.property(plans, fc.constantFrom(2, 5, undefined), (plan, values) => {
       const { history } = execute(values === undefined ? plan : { ...plan, values });
       expect(check(history)).toMatchObject({ unordered: [], wentBack: [], undecided: [] });

@@ -112,7 +112,7 @@ export async function lock(planet: LocalPlanet, edge: string, key: string, ttlMs
 /** Keys under the prefix as an edge lists them, linearizable, page by page. */
 export async function listKeys(planet: LocalPlanet, edge: string, prefix: string): Promise<string[]> {
   const keys: string[] = [];
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const query = new URLSearchParams({ prefix, limit: "1000", ...(cursor && { cursor }) });
     const { status, body } = await planet.call(edge, `/api/state?${query}`);
     if (status !== 200) throw new Error(`list at ${edge}: ${status} ${JSON.stringify(body)}`);

@@ -45,7 +45,7 @@ export class ProxiedLoad {
 
   async #run(perSecond: number): Promise<void> {
     const since = performance.now();
-    for (let sent = 0; !this.#isOver; ) {
+    for (let sent = 0; !this.#isOver;) {
       const due = ((performance.now() - since) * perSecond) / 1_000;
       for (; sent < due; sent++) this.#send(this.#edges[sent % this.#edges.length] as string);
       await sleep(TICK_MS);

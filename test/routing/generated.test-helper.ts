@@ -1,5 +1,5 @@
 /** Generates catalogs that mix all features that affect how clients are shared, and asks them in every way. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { questionFor, rankedEndpoints } from "../../addons/dns/edge/endpoints.ts";
 import { type DnsEndpoint, parseName, type ServiceName } from "../../addons/dns/formats/index.ts";
 import type { Splits } from "../../hub-core/base/config/index.ts";

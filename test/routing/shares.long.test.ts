@@ -1,5 +1,5 @@
 /** Tests the properties of the clusters' shares with generated catalogs. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { DnsEndpoint } from "../../addons/dns/formats/index.ts";
 import type { RouteAnswer } from "../../hub-core/catalog/routing/index.ts";
@@ -20,8 +20,8 @@ const CLIENTS = 600;
 const BY_CHANCE = 2.5 / Math.sqrt(CLIENTS);
 const EXACT = 1e-6;
 
-function always<T>(cases: fc.Arbitrary<T>, holds: (given: T) => void, times = 1): void {
-  fc.assert(fc.property(cases, holds), { numRuns: RUNS * times, endOnFailure: true });
+async function always<T>(cases: fc.Arbitrary<T>, holds: (given: T) => void, times = 1): Promise<void> {
+  await fc.assert(fc.property(cases, holds), { numRuns: RUNS * times, endOnFailure: true });
 }
 
 function expectAlike(found: Parts, wanted: Parts, within: number): void {
@@ -42,30 +42,30 @@ const askable = worlds.map(
   (world): World => ({ ...world, asked: { ...world.asked, strategy: "best", jurisdiction: null } }),
 );
 
-test("ROUTE-30: routes, with any limit, follow the shares that a simulation predicts", () => {
-  always(fc.tuple(worlds, fc.boolean()), ([world, isSticky]) => {
+test("ROUTE-30: routes, with any limit, follow the shares that a simulation predicts", async () => {
+  await always(fc.tuple(worlds, fc.boolean()), ([world, isSticky]) => {
     const asked = new Asked(world);
     const predicted = asked.shares({ limit: 1, sticky: isSticky ? "any" : null });
     expectAlike(tally(chosenOf(asked.routes(CLIENTS, isSticky))), predicted, BY_CHANCE);
   });
 });
 
-test("ROUTE-30: while no load is reported and all clusters serve, sticky clients are shared like the others", () => {
-  always(worlds, (world) => {
+test("ROUTE-30: while no load is reported and all clusters serve, sticky clients are shared like the others", async () => {
+  await always(worlds, (world) => {
     const asked = new Asked(world, () => ({ demand: 0, state: "passing", vouched: true, hasWindow: false }));
     expectAlike(tally(chosenOf(asked.routes(CLIENTS, true))), asked.shares(), BY_CHANCE);
   });
 });
 
-test("ROUTE-34: local routing, from a copy of the catalog, shares clients like an edge", () => {
-  always(worlds, (world) => {
+test("ROUTE-34: local routing, from a copy of the catalog, shares clients like an edge", async () => {
+  await always(worlds, (world) => {
     const asked = new Asked(world);
     expectAlike(asked.localShares(), asked.shares(), 0.02);
   });
 });
 
-test("ROUTE-34: a DNS name gives each endpoint the share that routes give it", () => {
-  always(askable, (world) => {
+test("ROUTE-34: a DNS name gives each endpoint the share that routes give it", async () => {
+  await always(askable, (world) => {
     const asked = new Asked(world);
     const urls = tally(asked.routes(CLIENTS).map(({ chosen }) => chosen.url ?? ""));
     for (const keyword of ["service", "nearest"] as const) {
@@ -75,8 +75,8 @@ test("ROUTE-34: a DNS name gives each endpoint the share that routes give it", (
   });
 });
 
-test("ROUTE-34: a region in a DNS name only narrows the candidates", () => {
-  always(
+test("ROUTE-34: a region in a DNS name only narrows the candidates", async () => {
+  await always(
     askable,
     (world) => {
       const north = { ...world, clusters: world.clusters.filter(({ region }) => region === "north") };
@@ -86,8 +86,8 @@ test("ROUTE-34: a region in a DNS name only narrows the candidates", () => {
   );
 });
 
-test("ROUTE-35: the names of clusters and the order of their registration change no share", () => {
-  always(
+test("ROUTE-35: the names of clusters and the order of their registration change no share", async () => {
+  await always(
     worlds,
     (world) => {
       const renamed = (id: string): string => `z${99 - Number(id.slice(1))}`;
@@ -132,16 +132,16 @@ const neighbourhoods = fc.tuple(worlds, fc.constantFrom(0, 0.6), fc.nat(1)).map(
   return { world: { clusters: [home, ...neighbours], splits: {}, asked } satisfies World, wanted };
 });
 
-test("ROUTE-30: equally near clusters share clients by weight, healthy endpoints and free capacity, also after a failure", () => {
-  always(neighbourhoods, ({ world, wanted }) => {
+test("ROUTE-30: equally near clusters share clients by weight, healthy endpoints and free capacity, also after a failure", async () => {
+  await always(neighbourhoods, ({ world, wanted }) => {
     expectAlike(new Asked({ ...world, clusters: world.clusters.slice(1) }).shares(), wanted, EXACT);
     for (const loss of [{ state: "critical" }, { state: "draining" }, { vouched: false }, { hasWindow: true }] as const)
       expectAlike(new Asked(world, ({ id }) => id === "home" && loss).shares(), wanted, EXACT);
   });
 });
 
-test("ROUTE-36: so do a proxy that fails over, a client that excludes the cluster, and the fallbacks of a DNS name", () => {
-  always(neighbourhoods, ({ world, wanted }) => {
+test("ROUTE-36: so do a proxy that fails over, a client that excludes the cluster, and the fallbacks of a DNS name", async () => {
+  await always(neighbourhoods, ({ world, wanted }) => {
     const asked = new Asked(world);
     const seconds = asked
       .routes(CLIENTS)
@@ -170,8 +170,8 @@ test("ROUTE-36: a proxy's failover fills no neighbour beyond its room, like the 
   );
 });
 
-test("ROUTE-37: a cluster of weight 0 gets clients only if no other eligible cluster is being checked", () => {
-  always(
+test("ROUTE-37: a cluster of weight 0 gets clients only if no other eligible cluster is being checked", async () => {
+  await always(
     worlds,
     (world) => {
       const asked = new Asked(world);
@@ -186,8 +186,8 @@ test("ROUTE-37: a cluster of weight 0 gets clients only if no other eligible clu
   );
 });
 
-test("ROUTE-12: a route names as many different eligible clusters as its limit allows", () => {
-  always(worlds, (world) => {
+test("ROUTE-12: a route names as many different eligible clusters as its limit allows", async () => {
+  await always(worlds, (world) => {
     for (const { chosen, alternatives, explain } of new Asked(world).routes(10, false, { explain: true })) {
       const eligible = explain?.candidates.flatMap((one) => (one.eligible ? one.cluster_id : [])) ?? [];
       const named = [chosen, ...alternatives].map(({ cluster_id }) => cluster_id);
@@ -209,8 +209,8 @@ const roomy = worlds.map((world): World => {
   return { ...world, clusters };
 });
 
-test("ROUTE-31: when a cluster fails, drains, is excluded or loses endpoints, only its own sticky clients move", () => {
-  always(fc.tuple(roomy, fc.nat(99)), ([world, n]) => {
+test("ROUTE-31: when a cluster fails, drains, is excluded or loses endpoints, only its own sticky clients move", async () => {
+  await always(fc.tuple(roomy, fc.nat(99)), ([world, n]) => {
     const before = chosenOf(new Asked(world).routes(100, true));
     const lost = before[n];
     const changes: Partial<Cluster>[] = [{ state: "critical" }, { state: "draining" }, { hasWindow: true }];
@@ -225,8 +225,8 @@ test("ROUTE-31: when a cluster fails, drains, is excluded or loses endpoints, on
   });
 });
 
-test("ROUTE-31: a sticky client that was not spilled stays when another cluster fails, however busy the clusters are", () => {
-  always(fc.tuple(worlds, fc.nat(99)), ([world, n]) => {
+test("ROUTE-31: a sticky client that was not spilled stays when another cluster fails, however busy the clusters are", async () => {
+  await always(fc.tuple(worlds, fc.nat(99)), ([world, n]) => {
     const before = new Asked(world).routes(100, true);
     const lost = world.clusters.find(({ id }) => id === before[n]?.chosen.cluster_id);
     fc.pre(lost?.state === "passing");
@@ -236,8 +236,8 @@ test("ROUTE-31: a sticky client that was not spilled stays when another cluster 
   });
 });
 
-test("ROUTE-31: a sticky client stays with a cluster that does not spill, whatever happens to the others' load", () => {
-  always(fc.tuple(worlds, fc.nat(99), fc.constantFrom(0.1, 0.9, 2)), ([world, n, demand]) => {
+test("ROUTE-31: a sticky client stays with a cluster that does not spill, whatever happens to the others' load", async () => {
+  await always(fc.tuple(worlds, fc.nat(99), fc.constantFrom(0.1, 0.9, 2)), ([world, n, demand]) => {
     fc.pre(world.asked.strategy !== "least_loaded");
     const serving = world.clusters.map(
       (one): Cluster => ({ ...one, state: "passing", vouched: true, hasWindow: false }),
@@ -252,16 +252,16 @@ test("ROUTE-31: a sticky client stays with a cluster that does not spill, whatev
   });
 });
 
-test("ROUTE-31: a sticky client stays while its cluster is about as near as the others, at any distance", () => {
-  always(fc.tuple(neighbourhoods, fc.double({ min: 0, max: 40, noNaN: true })), ([{ world }, costMs]) => {
+test("ROUTE-31: a sticky client stays while its cluster is about as near as the others, at any distance", async () => {
+  await always(fc.tuple(neighbourhoods, fc.double({ min: 0, max: 40, noNaN: true })), ([{ world }, costMs]) => {
     const twins = { ...world, clusters: world.clusters.slice(1).map((one) => ({ ...one, costMs })) };
     expect(movedBy(twins, ({ id }) => id === "c0" && { costMs: costMs + 1.9 })).toEqual([]);
     expect(movedBy(twins, ({ id }) => id === "c0" && { costMs: costMs + 200 }).filter((id) => id !== "c0")).toEqual([]);
   });
 });
 
-test("ROUTE-31: the sticky clients of a failed cluster go to their first alternative, and stay there if another one fails", () => {
-  always(neighbourhoods, ({ world }) => {
+test("ROUTE-31: the sticky clients of a failed cluster go to their first alternative, and stay there if another one fails", async () => {
+  await always(neighbourhoods, ({ world }) => {
     const failed = {
       ...world,
       clusters: world.clusters.map((one): Cluster => (one.id === "home" ? { ...one, state: "critical" } : one)),

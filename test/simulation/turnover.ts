@@ -117,7 +117,7 @@ export class Turnover {
   judge(): void {
     const world = this.#world;
     const deadline = world.clock.now + this.#boundMs;
-    for (let rightTimes = 0; rightTimes < 2; ) {
+    for (let rightTimes = 0; rightTimes < 2;) {
       world.run(20_000);
       const [mistake] = world.hubs.flatMap((hub) => (world.inspect(hub)?.isLean ? [] : this.#mistakesAt(hub)));
       if (mistake && world.clock.now > deadline) throw new Violation("decisions-hold", mistake);

@@ -1,5 +1,5 @@
 /** Finds the text fields of a schema, and makes up awkward values for them. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { z } from "zod";
 import { bareSchema, type Path } from "../../hub-core/base/config/schema-walk.ts";
 

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parse } from "smol-toml";
 import { expect, onTestFinished, test } from "vitest";
 import { joinText, type Roster } from "../../addons/servers/deploy/join-file.ts";
@@ -36,7 +36,7 @@ const TEXTS = [
   "%n",
   "&amp;",
   "\\n",
-  ...fc.sample(awkward, 40),
+  ...(await fc.sample(awkward, { numRuns: 40 })),
 ];
 const PLACE = { place: "Dublin", coordinates: { latitude: 53, longitude: -6 } };
 const ANSWERS = {

@@ -1,7 +1,7 @@
 /** Every text field says what it holds, and a value means the same in a file, in the API and in an export. */
 
 import type { OpenAPIHono } from "@hono/zod-openapi";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { withoutSecrets } from "../../hub-core/apply/secrets.ts";
@@ -122,7 +122,7 @@ function declared(text: string, env = {}): Declaration | undefined {
 
 test.each([...new Set(namesOf(textFieldsOf(declarationSchema)))])(
   "CONFIG-56: %s is the same through a file, a variable and the API, and survives an export",
-  (name) => {
+  async (name) => {
     const { sample, path } = sampleFor(name);
     const [valid, field] = [String(valueAt(sample, path)), fieldIn(schemaAt(declarationSchema, path))];
     // Other fields may refer to the value.
@@ -150,7 +150,10 @@ test.each([...new Set(namesOf(textFieldsOf(declarationSchema)))])(
       if (stored) expect(declared(writeSitesFile(stored))).toEqual(stored);
     };
     const examples = [...wrapped(valid), ...["$", "{{a}}"].flatMap((text) => [text + valid, valid + text])];
-    fc.assert(fc.property(near(valid), holds), { numRuns: 24, examples: examples.map((text): [string] => [text]) });
+    await fc.assert(fc.property(near(valid), holds), {
+      numRuns: 24,
+      examples: examples.map((text): [string] => [text]),
+    });
   },
 );
 

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { REVOKED_SUBJECTS, REVOKED_TOKENS } from "../../hub-core/protocols/reserved-keys/keys.ts";
 import { Revocations } from "../../hub-core/protocols/reserved-keys/revocations.ts";
@@ -14,9 +14,9 @@ function revokes(typed: string, name: string, prefix = REVOKED_SUBJECTS): boolea
   return Revocations.from({ digest: 0, keys: [key] }).refusal({ ...CALLER, subject: name, tokenId: name }, 0) !== null;
 }
 
-test("DECIDE-10: a token can be revoked by any subject or id that it has, which revokes no other", () => {
+test("DECIDE-10: a token can be revoked by any subject or id that it has, which revokes no other", async () => {
   const prefixes = fc.constantFrom(REVOKED_SUBJECTS, REVOKED_TOKENS);
-  fc.assert(
+  await fc.assert(
     fc.property(awkward, fc.constantFrom(1, 200), prefixes, (text, times, prefix) => {
       const name = text.repeat(times);
       return revokes(name, name, prefix) && !revokes(name, `${name}x`, prefix);

@@ -16,7 +16,7 @@ export async function discardBody(reader: ReadableStreamDefaultReader<Uint8Array
 
 async function readAway(reader: ReadableStreamDefaultReader<Uint8Array>, log: Log): Promise<void> {
   try {
-    for (let left = DISCARD_BYTES; left > 0; ) {
+    for (let left = DISCARD_BYTES; left > 0;) {
       const { done, value } = await reader.read();
       if (done) return;
       left -= value.byteLength;

@@ -1,5 +1,5 @@
 import { decode, encode, type Packet } from "@dnsquery/dns-packet";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../../../hub-core/base/random.ts";
 import {
@@ -78,8 +78,8 @@ test("a URL that is too long for a TXT string is left out", () => {
   expect(record?.data).toEqual(["cluster=a", "region=r"]);
 });
 
-test("a UDP response fits the client's size, and has the TC flag exactly if answers are missing", () => {
-  fc.assert(
+test("a UDP response fits the client's size, and has the TC flag exactly if answers are missing", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 64 }), fc.option(fc.integer({ min: 1, max: 2_000 })), (count, size) => {
       const query = readQuery(queryBytes(size === null ? {} : edns(size))) as Query;
       const endpoints = Array.from({ length: count }, (_, index) => endpoint(`10.0.0.${index}`));
@@ -125,10 +125,10 @@ test("a response gets no response", () => {
   expect(readQuery(queryBytes({ type: "response" }))).toBeNull();
 });
 
-test("a damaged query is ignored or gets a well-formed response", () => {
+test("a damaged query is ignored or gets a well-formed response", async () => {
   const intact = queryBytes(edns(1_232));
   const damage = fc.array(fc.tuple(fc.nat(intact.length - 1), fc.nat(255)), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(damage, fc.nat(2 * intact.length), (changes, length) => {
       const query = readQuery(changes.reduce((bytes, [at, byte]) => bytes.with(at, byte), intact).slice(0, length));
       if (query) expect(decode(writeResponse(query, failure(query.error ?? RCODE.ok), 512)).id).toBe(query.id);

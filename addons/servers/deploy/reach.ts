@@ -32,11 +32,7 @@ let ownAuthorities: string[] = [];
 /** Applies to all later connections of this process, whichever library opens them. */
 export async function trustServers(secrets: readonly string[]): Promise<void> {
   ownAuthorities = await Promise.all(secrets.map((secret) => authorityOf(secret)));
-  const ca = [...usualAuthorities(), ...ownAuthorities];
-  if (tls.setDefaultCACertificates) return tls.setDefaultCACertificates(ca);
-  // Node has that function only from version 22.19 on.
-  const create = tls.createSecureContext;
-  tls.createSecureContext = (options) => create({ ...options, ca: options?.ca ?? ca });
+  tls.setDefaultCACertificates([...usualAuthorities(), ...ownAuthorities]);
 }
 
 export async function probe(url: string, abort = new AbortController()): Promise<Probe> {

@@ -123,7 +123,7 @@ class RemoteApplication {
   }
 
   async #awaitReturn(): Promise<boolean> {
-    for (const deadline = performance.now() + RESTARTS_WITHIN_MS; performance.now() < deadline; ) {
+    for (const deadline = performance.now() + RESTARTS_WITHIN_MS; performance.now() < deadline;) {
       await sleep(RETRY_MS, null, { ref: false });
       try {
         await this.#watched();

@@ -195,7 +195,7 @@ async function keepHubRunning(options: RunOptions): Promise<Ending> {
     wasReady = true;
   };
   const servesSites = (): boolean => sites.hasHosts && (wasReady || node.sites.port !== null || node.caddy !== null);
-  for (let failures = 0; !stop.aborted; ) {
+  for (let failures = 0; !stop.aborted;) {
     const startedAt = performance.now();
     let fault = "exited unexpectedly";
     try {

@@ -104,7 +104,7 @@ export class Tunnel {
     const followed: Followed = { ending: new AbortController(), access: null, fault: null };
     const { signal } = followed.ending;
     this.#edges.set(edge, followed);
-    for (let failures = 0, waitMs = 0; await pause(waitMs, signal); ) {
+    for (let failures = 0, waitMs = 0; await pause(waitMs, signal);) {
       try {
         waitMs = await this.#renew(edge, followed);
         followed.fault = null;

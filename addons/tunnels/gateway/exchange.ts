@@ -91,7 +91,7 @@ async function upload(body: ReadableStream, stream: Stream): Promise<void> {
 
 /** A connection that closes with unread data is reset, and the visitor may then lose an early answer such as 413. */
 async function discard(reader: ReadableStreamBYOBReader): Promise<void> {
-  for (let bytes = 0; bytes < MAX_DISCARDED_BYTES; ) {
+  for (let bytes = 0; bytes < MAX_DISCARDED_BYTES;) {
     const { done, value } = await reader.read(new Uint8Array(READ_BYTES));
     if (done) return;
     bytes += value.length;

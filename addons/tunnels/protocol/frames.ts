@@ -53,7 +53,7 @@ export function encodeFrames(frames: readonly Frame[]): Uint8Array<ArrayBuffer> 
 export function decodeFrames(bytes: Uint8Array): Frame[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const frames: Frame[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const start = at + FRAME_HEADER_BYTES;
     const end = start + view.getUint32(at + 5);
     if (end > bytes.length) throw new RangeError("a frame is longer than its message");

@@ -1,5 +1,5 @@
 import { setImmediate as turn } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { bytesOf, encodeFrames, FRAME } from "./frames.ts";
 import { FIRST_WINDOW, MAX_MESSAGE_BYTES, MAX_WINDOW, SPARE_WINDOW } from "./limits.ts";
@@ -55,7 +55,7 @@ const filled = (length: number, seed: number): Buffer => Buffer.alloc(length, `$
 
 test("interleaved streams deliver their bytes unchanged, and give all memory back", async () => {
   const writes = fc.array(fc.tuple(fc.nat(2), fc.nat(3 * FIRST_WINDOW)), { maxLength: 12 });
-  const property = fc.asyncProperty(writes, async (list) => {
+  const property = fc.property(writes, async (list) => {
     const pair = new Pair();
     const ends = [await pair.open(), await pair.open(), await pair.open()];
     for (const [i, [to, length]] of list.entries()) ends[to]?.[0].write(filled(length, i));

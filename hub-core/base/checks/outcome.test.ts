@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type CheckOutcome, checkProblem } from "./outcome.ts";
 
@@ -25,8 +25,8 @@ test("each failure names its cause and the address as it was registered", () => 
   for (const status of [200, 204, 302]) expect(checkProblem(answered(status), URL, 800)).toBeNull();
 });
 
-test("a reason fits the field of the catalog, however long the address is and whatever it is written in", () => {
-  fc.assert(
+test("a reason fits the field of the catalog, however long the address is and whatever it is written in", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: "grapheme", minLength: 100, maxLength: 2_000 }), (path) => {
       const reason = checkProblem({ kind: "refused", fault: "tls_failed" }, `https://shop.example/${path}`, 800) ?? "";
       expect(new TextEncoder().encode(`endpoint: ${reason}`).length).toBeLessThanOrEqual(256);

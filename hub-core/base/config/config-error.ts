@@ -18,8 +18,7 @@ export interface ConfigError {
 }
 
 export type Parsed<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly errors: readonly ConfigError[] };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly errors: readonly ConfigError[] };
 
 /** Maximum errors reported. More than this usually have a common cause. */
 export const MAX_ERRORS = 50;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { editDistance, nearestOf } from "./edit-distance.ts";
 
@@ -7,9 +7,9 @@ test("a swap of neighbours is one edit", () => {
   expect(editDistance("kitten", "sitting")).toBe(3);
 });
 
-test("the distance is symmetric, zero only for equal words, and at most the longer word", () => {
+test("the distance is symmetric, zero only for equal words, and at most the longer word", async () => {
   const word = fc.string({ maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(word, word, (a, b) => {
       const d = editDistance(a, b);
       expect(d).toBe(editDistance(b, a));

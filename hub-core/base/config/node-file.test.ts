@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ConfigError, Parsed } from "./config-error.ts";
 import { formatError } from "./config-error.ts";
@@ -314,8 +314,8 @@ test("CONFIG-17: invalid YAML gives only a syntax error with its line", () => {
   expect(errorsOf(parseNodeFile("a: b\n".repeat(300_000), ENV))).toHaveLength(1);
 });
 
-test("CONFIG-17: whatever the text, it is answered with a value or with errors that have a message", () => {
-  fc.assert(
+test("CONFIG-17: whatever the text, it is answered with a value or with errors that have a message", async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.string(), fc.json(), fc.constantFrom("- a", "node:", "null", "[]", "&a [*a]")), (text) => {
       const parsed = parseNodeFile(text, {});
       if (!parsed.ok) expect(parsed.errors.every((error) => error.message.length > 0)).toBe(true);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { greatCircleKm } from "../network/great-circle.ts";
 import { CLOUD_REGIONS, DATA_CENTRES } from "./places/cloud-regions.ts";
@@ -198,13 +198,13 @@ test.each([
   expect(findPlace(suggestion)).toBeDefined();
 });
 
-test("CONFIG-18: any text is a place on the globe or unknown, and a suggestion is understood", () => {
+test("CONFIG-18: any text is a place on the globe or unknown, and a suggestion is understood", async () => {
   const words = fc.constantFrom("ca", "paris", "US", "saint", "-", ",", "東京", "2", "eu", "`", "\n", "!", ";");
   const text = fc.oneof(
     fc.string({ unit: "binary" }),
     fc.array(words, { maxLength: 40 }).map((all) => all.join(" ")),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(text, (query) => {
       const place = findPlace(query);
       const { latitude, longitude } = place?.coordinates ?? { latitude: 0, longitude: 0 };

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: that is the notation of variables in files.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { fillVariables, foreignPlaceholder, namedVariables } from "./variables.ts";
 
@@ -111,9 +111,9 @@ test("all variables of a text are named, and whether they have a default", () =>
   ]);
 });
 
-test("whatever the text, it is filled in or reported, and doubled dollar signs give back any text", () => {
+test("whatever the text, it is filled in or reported, and doubled dollar signs give back any text", async () => {
   const unit = fc.constantFrom(..."$${}:-?X a", "${X", "$$");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, maxLength: 30 }), (text) => {
       fillVariables(text, { X: "1" });
       namedVariables(text);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import type { ConfigError } from "./config-error.ts";
@@ -42,8 +42,8 @@ const fragment = fc.oneof(
 );
 const text = fc.array(fragment, { maxLength: 40 }).map((parts) => parts.join(""));
 
-test("CONFIG-19: any text gives a value or errors with a place, and never an exception", () => {
-  fc.assert(
+test("CONFIG-19: any text gives a value or errors with a place, and never an exception", async () => {
+  await fc.assert(
     fc.property(text, (written) => {
       fileKind(written);
       for (const parse of [parseNodeFile, parseFederationFile]) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeText } from "./decode-text.ts";
 
@@ -51,8 +51,8 @@ test("UTF-32, damaged UTF-16 and binary data are refused by name", () => {
   expect(refusal(Uint8Array.of(0x50, 0x4b, 3, 4, 0, 0, 8, 0))).toContain("not text");
 });
 
-test("decoding never introduces a replacement character", () => {
-  fc.assert(
+test("decoding never introduces a replacement character", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       const decoded = decodeText(bytes);
       if (!decoded.ok) {
@@ -66,8 +66,8 @@ test("decoding never introduces a replacement character", () => {
   );
 });
 
-test("the position is that of the first byte that is not UTF-8", () => {
-  fc.assert(
+test("the position is that of the first byte that is not UTF-8", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: "grapheme", maxLength: 20 }), fc.integer({ min: 0x80, max: 0xbf }), (text, byte) => {
       const before = utf8(`\n${text.replaceAll("\0", "")}`);
       const decoded = decodeText(Uint8Array.of(...before, byte, 0x20));

@@ -4,8 +4,7 @@
  */
 
 export type DecodedText =
-  | { readonly ok: true; readonly text: string }
-  | { readonly ok: false; readonly reason: string; readonly line: number };
+  { readonly ok: true; readonly text: string } | { readonly ok: false; readonly reason: string; readonly line: number };
 
 type Utf16 = "utf-16le" | "utf-16be";
 

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { typedValue } from "./typed-value.ts";
 
@@ -75,9 +75,9 @@ test("an invalid character is reported by name and position", () => {
     });
 });
 
-test("a value that was cleaned once does not change again", () => {
+test("a value that was cleaned once does not change again", async () => {
   const unit = fc.constantFrom(..."ab .\"'“”‘’<>\n\r\t\u00A0\u200B\uFEFF", "Bearer ", "🚀");
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.string({ unit, maxLength: 12 }),
       fc.constantFrom("token" as const, "secret" as const, "url" as const, "name" as const, "header" as const),

@@ -18,16 +18,7 @@
  * - `command`: free text for a shell; tabs and line breaks belong to it too
  */
 export type TypedKind =
-  | "token"
-  | "secret"
-  | "url"
-  | "identifier"
-  | "name"
-  | "subject"
-  | "header"
-  | "tag"
-  | "line"
-  | "command";
+  "token" | "secret" | "url" | "identifier" | "name" | "subject" | "header" | "tag" | "line" | "command";
 
 export type TypedValue =
   | { readonly ok: true; readonly value: string }

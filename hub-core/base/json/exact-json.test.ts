@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { hasExactNumber, parseExactly, plainNumber } from "./exact-json.ts";
 
@@ -27,8 +27,8 @@ const numberText = fc
   )
   .map((parts) => parts.join(""));
 
-test("a number in any spelling keeps its digits, wherever it stands", () => {
-  fc.assert(
+test("a number in any spelling keeps its digits, wherever it stands", async () => {
+  await fc.assert(
     fc.property(numberText, fc.constantFrom("", " ", "\n\t"), (number, space) => {
       for (const text of [`${space}${number}`, `[1,${space}${number}${space}]`, `{"a":${space}${number}${space}}`])
         expect(JSON.stringify(parseExactly(text))).toBe(text.replace(/\s/g, ""));
@@ -37,8 +37,8 @@ test("a number in any spelling keeps its digits, wherever it stands", () => {
   );
 });
 
-test("numbers that JavaScript prints unchanged stay ordinary numbers", () => {
-  fc.assert(
+test("numbers that JavaScript prints unchanged stay ordinary numbers", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 3 }), (value) => {
       const text = JSON.stringify(value);
       expect(parseExactly(text)).toEqual(JSON.parse(text));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EARTH_RADIUS_KM, fibreRttMs, greatCircleKm } from "./great-circle.ts";
 
@@ -18,8 +18,8 @@ test("distances match a quarter of the globe and known city pairs", () => {
   expect(fibreRttMs(london, newYork)).toBeCloseTo(55.7, 0);
 });
 
-test("it is symmetric, zero for one point, and never longer than half the globe", () => {
-  fc.assert(
+test("it is symmetric, zero for one point, and never longer than half the globe", async () => {
+  await fc.assert(
     fc.property(point, point, (a, b) => {
       expect(greatCircleKm(a, b)).toBeCloseTo(greatCircleKm(b, a), 6);
       expect(greatCircleKm(a, a)).toBe(0);

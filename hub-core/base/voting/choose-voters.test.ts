@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { chooseVoters, type Electable, inVotingOrder } from "./choose-voters.ts";
 
@@ -41,8 +41,8 @@ const anyMembers = fc.uniqueArray(
   { selector: ({ hubId }) => hubId, maxLength: 20 },
 );
 
-test("CONFIG-23: the choice of voters ignores the input order and is balanced across regions", () => {
-  fc.assert(
+test("CONFIG-23: the choice of voters ignores the input order and is balanced across regions", async () => {
+  await fc.assert(
     fc.property(anyMembers, fc.nat(7), (members, max) => {
       const children = members.map((member) => ({ ...member, isParent: false }));
       for (const all of [members, children]) {
@@ -77,10 +77,10 @@ test.each([
   expect(idsOf(chooseVoters(globalGroup(regions), threshold * 1_000_000)).join("")).toBe(voters);
 });
 
-test("CONFIG-23: three regions survive the loss of any one, however many hubs they have and wherever those run", () => {
+test("CONFIG-23: three regions survive the loss of any one, however many hubs they have and wherever those run", async () => {
   const further = fc.array(fc.constantFrom("a", "b", "c"), { maxLength: 3 });
   const domains = fc.constantFrom<Record<string, string>>({}, { a: "b" }, { b: "a" }, { b: "c" }, { a: "c", b: "c" });
-  fc.assert(
+  await fc.assert(
     fc.property(further, domains, (more, domainOf) => {
       const members = [...globalGroup("abc"), ...more.map((region, i) => child(`${region}${i}`, region))];
       const placed = members.map((member) => ({ ...member, failureDomain: domainOf[member.region] }));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { inMillionths, requiredVotes } from "./required-votes.ts";
 
@@ -15,8 +15,8 @@ test("VOTE-1: thresholds with two decimals are exact, unlike in floating point",
   }
 });
 
-test("VOTE-1: a quorum is between a majority and all voters, and any two quorums intersect", () => {
-  fc.assert(
+test("VOTE-1: a quorum is between a majority and all voters, and any two quorums intersect", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 1_000 }), fc.nat(1_000_000), (voters, threshold) => {
       const needed = requiredVotes(voters, threshold);
       expect(2 * needed).toBeGreaterThan(voters);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { cachedCodec } from "./cached-codec.ts";
 import { DecodeError, decode, encode, struct, text, uint } from "./codec.ts";
@@ -12,8 +12,8 @@ const value = fc.record({
 /** So few slots that values push each other out. */
 const codec = cachedCodec(plain, 7, (idBytes) => 1 + idBytes + 8);
 
-test("WIRE-9: the cache does not change the bytes or values of the plain codec", () => {
-  fc.assert(
+test("WIRE-9: the cache does not change the bytes or values of the plain codec", async () => {
+  await fc.assert(
     fc.property(fc.array(value, { maxLength: 40 }), (values) => {
       for (const each of values) {
         const bytes = encode(plain, each, 2);

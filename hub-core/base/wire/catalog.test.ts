@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { coordinates } from "./catalog.ts";
 import { DecodeError, decode, encode, scaled, struct } from "./codec.ts";
@@ -6,8 +6,8 @@ import { NEWEST_VERSION } from "./versions.ts";
 
 const micro = (most: number) => fc.integer({ min: -most * 1e6, max: most * 1e6 }).map((n) => n / 1e6);
 
-test("WIRE-8: coordinates of up to six decimals come back as they were written", () => {
-  fc.assert(
+test("WIRE-8: coordinates of up to six decimals come back as they were written", async () => {
+  await fc.assert(
     fc.property(micro(90), micro(180), (latitude, longitude) => {
       const written = encode(coordinates, { latitude, longitude }, NEWEST_VERSION);
       expect(decode(coordinates, written, NEWEST_VERSION)).toEqual({ latitude, longitude });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   bool,
@@ -23,8 +23,8 @@ import {
 
 const VERSION = 2;
 
-function roundTrips<T>(codec: Codec<T>, arbitrary: fc.Arbitrary<T>): void {
-  fc.assert(
+async function roundTrips<T>(codec: Codec<T>, arbitrary: fc.Arbitrary<T>): Promise<void> {
+  await fc.assert(
     fc.property(arbitrary, (value) => {
       expect(decode(codec, encode(codec, value, VERSION), VERSION)).toEqual(value);
     }),
@@ -36,12 +36,12 @@ describe("WIRE-1: what is encoded decodes to the same value", () => {
   test("WIRE-1: signed integers up to 2^52", () => roundTrips(int, fc.integer({ min: -(2 ** 51), max: 2 ** 51 })));
   test("WIRE-1: text within its limit", () => roundTrips(text(1_000), fc.string({ unit: "grapheme", maxLength: 60 })));
   test("WIRE-1: bytes within their limit", () => roundTrips(bytes(64), fc.uint8Array({ maxLength: 64 })));
-  test("WIRE-1: floats", () => {
-    roundTrips(f64, fc.double({ noNaN: true, noDefaultInfinity: true }));
+  test("WIRE-1: floats", async () => {
+    await roundTrips(f64, fc.double({ noNaN: true, noDefaultInfinity: true }));
   });
-  test("WIRE-1: nested structures", () => {
+  test("WIRE-1: nested structures", async () => {
     const codec = struct({ a: nullable(uint), b: list(struct({ on: bool, is: oneOf(["x", "y"]) }), 8) });
-    roundTrips(
+    await roundTrips(
       codec,
       fc.record({
         a: fc.option(fc.nat(), { nil: null }),
@@ -60,8 +60,8 @@ const sample = union({
   other: variant(7, { flag: bool, share: scaled(100), note: nullable(text(8)) }),
 });
 
-test("WIRE-2: any bytes decode to a value or a DecodeError", () => {
-  fc.assert(
+test("WIRE-2: any bytes decode to a value or a DecodeError", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), (input) => {
       const result = decode(sample, input, VERSION);
       if (!(result instanceof DecodeError)) expect(encode(sample, result, VERSION).length).toBe(input.length);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../random.ts";
 import { DecodeError } from "./codec.ts";
@@ -17,8 +17,8 @@ function recordLike(records: number): Uint8Array {
   return text(lines.join("\n"));
 }
 
-test("GOSSIP-27: a compressed body decompresses to the same bytes", () => {
-  fc.assert(
+test("GOSSIP-27: a compressed body decompresses to the same bytes", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 4_000 }), fc.nat(1_000), (pattern, extra) => {
       const body = new Uint8Array(MIN_COMPRESSED_BYTES + extra).map((_, i) => pattern[i % pattern.length] ?? 0);
       expect(decompress(compress(body) as Uint8Array, LIMIT)).toEqual(body);
@@ -49,8 +49,8 @@ test("GOSSIP-28: a body that decompresses past the limit is rejected", () => {
   expect(decompress(packed, 10_000_000)).toHaveLength(10_000_000);
 });
 
-test("GOSSIP-28: arbitrary bytes decompress within the limit or give an error", () => {
-  fc.assert(
+test("GOSSIP-28: arbitrary bytes decompress within the limit or give an error", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 2_000 }), (bytes) => {
       const unfolded = decompress(bytes, LIMIT);
       expect(unfolded instanceof DecodeError || unfolded.length <= LIMIT).toBe(true);

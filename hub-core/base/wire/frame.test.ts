@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DecodeError } from "./codec.ts";
 import { decodeFrame, encodeFrames } from "./frame.ts";
@@ -32,8 +32,8 @@ const anyMessage = fc.oneof(
   fc.constant(goodbye),
 );
 
-test("WIRE-5: messages keep their order across frames, and no frame is over the limit", () => {
-  fc.assert(
+test("WIRE-5: messages keep their order across frames, and no frame is over the limit", async () => {
+  await fc.assert(
     fc.property(fc.array(anyMessage, { maxLength: 200 }), fc.constantFrom(1, 2), (messages, version) => {
       const { frames, oversized } = encodeFrames(messages, { ...options, version });
       expect(oversized).toEqual([]);
@@ -50,8 +50,8 @@ test("WIRE-5: a message that fits no frame is reported and the rest goes on", ()
   expect(frames.flatMap(messagesOf)).toEqual([goodbye, goodbye]);
 });
 
-test("WIRE-2: any bytes are a frame or an error", () => {
-  fc.assert(
+test("WIRE-2: any bytes are a frame or an error", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.constantFrom(0, 1), (tail, flags) => {
       const bytes = new Uint8Array([0x4d, NEWEST_VERSION, flags, ...tail]);
       const result = decodeFrame(bytes, MAX);

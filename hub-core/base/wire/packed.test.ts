@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Decoded, DecodeError, decode, encode, list, nullable, struct, text, uint } from "./codec.ts";
 import { packedStruct } from "./packed.ts";
@@ -17,8 +17,8 @@ const values: fc.Arbitrary<Value> = fc.record({
   note: fc.option(short),
 });
 
-test("a packed value reads, spreads, clones and encodes like a plain one", () => {
-  fc.assert(
+test("a packed value reads, spreads, clones and encodes like a plain one", async () => {
+  await fc.assert(
     fc.property(values, (value) => {
       const bytes = encode(plain, value, NEWEST_VERSION);
       for (const held of [packed.pack(value), decode(packed, bytes, NEWEST_VERSION) as Value]) {
@@ -30,8 +30,8 @@ test("a packed value reads, spreads, clones and encodes like a plain one", () =>
   );
 });
 
-test("a replaced field leaves none of its former bytes, after a spread too", () => {
-  fc.assert(
+test("a replaced field leaves none of its former bytes, after a spread too", async () => {
+  await fc.assert(
     fc.property(values, values, (value, { urls, after }) => {
       const [held, expected] = [packed.pack(value), bytesOf({ ...value, urls, after })];
       for (const changed of [{ ...held, urls, after }, packed.pack(held, { urls, after })]) {

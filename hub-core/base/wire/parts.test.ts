@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { DecodeError, encode } from "./codec.ts";
 import { decodeFrame, encodeFrames } from "./frame.ts";
@@ -59,8 +59,8 @@ const anyMessages = fc.array(
 );
 
 describe("WIRE-10: a message that exceeds the frame size is split into parts", () => {
-  test("WIRE-10: a split message keeps its order among other messages, at any frame size", () => {
-    fc.assert(
+  test("WIRE-10: a split message keeps its order among other messages, at any frame size", async () => {
+    await fc.assert(
       fc.property(anyMessages, fc.integer({ min: 200, max: 4_000 }), (messages, maxBytes) => {
         const receiver = new Receiver().hear(framesOf(messages, maxBytes));
         expect(receiver.delivered).toEqual(messages);
@@ -130,8 +130,8 @@ function struck(frames: readonly Uint8Array[], faults: readonly Fault[]): Uint8A
 }
 
 describe("WIRE-11: parts are put together in order or not at all", () => {
-  test("WIRE-11: with frames lost, doubled and late a message comes whole or not at all, and what follows is unharmed", () => {
-    fc.assert(
+  test("WIRE-11: with frames lost, doubled and late a message comes whole or not at all, and what follows is unharmed", async () => {
+    await fc.assert(
       fc.property(anyMessages, anyFaults, (messages, faults) => {
         // Make every message distinct, so that a mix of two messages' parts is detected.
         const told = messages.map((each, i) => (each.kind === "group-relay" ? { ...each, hops: 100 + i } : each));
@@ -162,8 +162,8 @@ describe("WIRE-11: parts are put together in order or not at all", () => {
     { noNullPrototype: true },
   );
 
-  test("WIRE-11: arbitrary parts never throw, and each one completes, fails, continues or drops a message", () => {
-    fc.assert(
+  test("WIRE-11: arbitrary parts never throw, and each one completes, fails, continues or drops a message", async () => {
+    await fc.assert(
       fc.property(fc.array(anyPart, { maxLength: 30 }), (parts) => {
         const receiver = new Receiver();
         let held = 0;

@@ -6,7 +6,7 @@ import { Follower, type Mirror, MirrorSource } from "./index.ts";
 
 /** Syncs the follower, and returns the size of the largest answer. */
 function sync(follower: Follower, source: MirrorSource, services?: string[]): number {
-  for (let largest = 0; ; ) {
+  for (let largest = 0; ;) {
     const answer = source.since(services ? follower.requestFor(services) : follower.request);
     largest = Math.max(largest, (answer.whole?.length ?? 0) + answer.changes.length);
     if (follower.hear(answer)) return largest;

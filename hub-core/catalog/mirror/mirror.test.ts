@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../../base/random.ts";
 import { Metrics } from "../../base/telemetry/metrics.ts";
@@ -65,8 +65,8 @@ function brought(follower: Follower, source: MirrorSource): Mirror {
   return follower.mirror as Mirror;
 }
 
-test("ROUTE-51: a mirror gives exactly the hub's answer after any changes", () => {
-  fc.assert(
+test("ROUTE-51: a mirror gives exactly the hub's answer after any changes", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(change, { maxLength: 12 }), { maxLength: 8 }), (rounds) => {
       const catalog = new MemoryCatalog().putHub(hubView({ hubId: "h0", at: self.coordinates }));
       const source = new MirrorSource("h0", catalog);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { Random } from "../../base/random.ts";
@@ -52,8 +52,8 @@ const change = fc.record({
   load: fc.constantFrom(0, 0.5),
 });
 
-test("after any changes, a slice decides like the catalog and names no cluster of another namespace", () => {
-  fc.assert(
+test("after any changes, a slice decides like the catalog and names no cluster of another namespace", async () => {
+  await fc.assert(
     fc.property(fc.array(change, { minLength: 25 }), (changes) => {
       const catalog = new MemoryCatalog().putHub(HUB);
       const [source, copy] = [new SliceSource(catalog), new SliceCopy()];
@@ -136,7 +136,7 @@ function catalogOf(clusters: number): MemoryCatalog {
   return catalog;
 }
 
-test("a copy that follows updates from any edges equals a fresh copy", () => {
+test("a copy that follows updates from any edges equals a fresh copy", async () => {
   const names = fc.subarray(["api", "db", "mail"], { minLength: 1 });
   const step = fc.record({
     kind: fc.constantFrom("put", "put", "remove", "hub", "report", "store"),
@@ -149,7 +149,7 @@ test("a copy that follows updates from any edges equals a fresh copy", () => {
     asked: fc.oneof(fc.constant(["api", "db"]), names),
   });
   const kinds = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 25, maxLength: 25 }), (steps) => {
       const [catalog, behind] = [catalogOf(50), catalogOf(50)];
       const source = new SliceSource(catalog);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { MirrorSource } from "../mirror/index.ts";
 import { clusterView, hubView, MemoryCatalog } from "../routing/testing/memory-catalog.ts";
@@ -32,9 +32,9 @@ function world() {
   return { catalog, log, decide, replay };
 }
 
-test("ROUTE-54: a decision that is replayed gives the answer that it gave, byte for byte, whatever has changed since", () => {
+test("ROUTE-54: a decision that is replayed gives the answer that it gave, byte for byte, whatever has changed since", async () => {
   const change = fc.record({ id: fc.nat(6), load: fc.nat(99), gone: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(change, { maxLength: 4 }), { maxLength: 12 }), (rounds) => {
       const { catalog, decide, replay } = world();
       const before = rounds.map((changes) => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { greatCircleKm } from "../../base/network/great-circle.ts";
 import type { Coordinates } from "../../base/types.ts";
@@ -33,8 +33,8 @@ test("LAT-1: the map names each waypoint once, its corridors lead to waypoints, 
     expect(pathSourceOf(pathEndOf(unitVector(from))).onwards.every((all) => all.every(Number.isFinite))).toBe(true);
 });
 
-test("LAT-1: cable distance is symmetric and never shorter than the great circle", () => {
-  fc.assert(
+test("LAT-1: cable distance is symmetric and never shorter than the great circle", async () => {
+  await fc.assert(
     fc.property(places, places, (a, b) => {
       const km = way(a, b);
       expect(km).toBeGreaterThanOrEqual(greatCircleKm(a, b) - 0.5);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type RecordBody, recordBody } from "../../base/wire/catalog.ts";
 import { decode, encode } from "../../base/wire/codec.ts";
@@ -34,9 +34,9 @@ test("LAT-9: one caller changes nothing, however often it reports, and a second 
   ]);
 });
 
-test("LAT-9: one caller moves the time at most to the map's or to another caller's", () => {
+test("LAT-9: one caller moves the time at most to the map's or to another caller's", async () => {
   const time = fc.integer({ min: 13, max: 2_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(time, { minLength: 1, maxLength: 6 }), time, (others, odd) => {
       const vote = voting();
       for (const [i, madrid] of others.entries()) vote(`other ${i}`, { madrid });

@@ -60,7 +60,7 @@ export function pathTo(graph: Graph, tree: PathTree, goal: number): NodePath | n
   if (!Number.isFinite(tree.distance[goal] as number)) return null;
   const nodes = [goal];
   const edges: number[] = [];
-  for (let node = goal; node !== tree.source; ) {
+  for (let node = goal; node !== tree.source;) {
     edges.push(graph.edge[tree.via[node] as number] as number);
     node = tree.previous[node] as number;
     nodes.push(node);

@@ -83,7 +83,7 @@ function residual(edge: GraphEdge, flow: number, direction: 1 | -1): number {
 function takePath(graph: Graph, flow: Int8Array, from: number, to: number): NodePath {
   const nodes = [from];
   const edges: number[] = [];
-  for (let node = from; node !== to; ) {
+  for (let node = from; node !== to;) {
     const start = graph.rowStart[node] as number;
     const end = graph.rowStart[node + 1] as number;
     let half = start;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { unitVector } from "../view/great-circle.ts";
 import { boundPerKm, greatCircleBound, shortestPath } from "./a-star.ts";
@@ -57,8 +57,8 @@ function ring(nodes: number): Graph {
 }
 
 describe("shortest paths", () => {
-  test("ROUTE-20: Dijkstra finds the shortest of all paths, or none when there is none", () => {
-    fc.assert(
+  test("ROUTE-20: Dijkstra finds the shortest of all paths, or none when there is none", async () => {
+    await fc.assert(
       fc.property(graphs, (graph) => {
         const best = allPaths(graph, 0, 1)[0];
         const found = pathTo(graph, shortestPathTree(graph, 0), 1);
@@ -67,8 +67,8 @@ describe("shortest paths", () => {
     );
   });
 
-  test("ROUTE-21: A* finds a path exactly as long as Dijkstra's, whatever the positions say", () => {
-    fc.assert(
+  test("ROUTE-21: A* finds a path exactly as long as Dijkstra's, whatever the positions say", async () => {
+    await fc.assert(
       fc.property(graphs, (graph) => {
         const found = shortestPath(graph, 0, 1, boundPerKm(graph));
         expect(found?.ms).toBe(pathTo(graph, shortestPathTree(graph, 0), 1)?.ms);
@@ -76,8 +76,8 @@ describe("shortest paths", () => {
     );
   });
 
-  test("ROUTE-21: the great-circle bound never exceeds what is left to the goal", () => {
-    fc.assert(
+  test("ROUTE-21: the great-circle bound never exceeds what is left to the goal", async () => {
+    await fc.assert(
       fc.property(graphs, (graph) => {
         const bound = greatCircleBound(graph, 1, boundPerKm(graph));
         const left = shortestPathTree(graph, 1).distance;
@@ -97,8 +97,8 @@ describe("shortest paths", () => {
 });
 
 describe("k shortest paths", () => {
-  test("ROUTE-22: Yen lists the same lengths as trying every loop-free path", () => {
-    fc.assert(
+  test("ROUTE-22: Yen lists the same lengths as trying every loop-free path", async () => {
+    await fc.assert(
       fc.property(graphs, fc.integer({ min: 1, max: 8 }), (graph, k) => {
         const expected = allPaths(graph, 0, 1).slice(0, k);
         const found = kShortestPaths(graph, 0, 1, k);
@@ -107,8 +107,8 @@ describe("k shortest paths", () => {
     );
   });
 
-  test("ROUTE-23: no path visits a hub twice, none is listed twice, each is connected", () => {
-    fc.assert(
+  test("ROUTE-23: no path visits a hub twice, none is listed twice, each is connected", async () => {
+    await fc.assert(
       fc.property(graphs, (graph) => {
         const found = kShortestPaths(graph, 0, 1, 16);
         expect(new Set(found.map(({ nodes }) => nodes.join())).size).toBe(found.length);
@@ -143,8 +143,8 @@ describe("k shortest paths", () => {
 });
 
 describe("edge-disjoint pair", () => {
-  test("ROUTE-24: the pair shares no edge and no pair is shorter in total; none is given only when there is none", () => {
-    fc.assert(
+  test("ROUTE-24: the pair shares no edge and no pair is shorter in total; none is given only when there is none", async () => {
+    await fc.assert(
       fc.property(graphs, (graph) => {
         const paths = allPaths(graph, 0, 1);
         let least = Infinity;
@@ -179,8 +179,8 @@ describe("edge-disjoint pair", () => {
     expect(backedUp(trap, kShortestPaths(trap, 0, 1, 1)[0] as NodePath)).toBeNull();
   });
 
-  test("ROUTE-25: the backup of the shortest path is the shortest that shares no edge with it; none is given only when there is none", () => {
-    fc.assert(
+  test("ROUTE-25: the backup of the shortest path is the shortest that shares no edge with it; none is given only when there is none", async () => {
+    await fc.assert(
       fc.property(graphs, (graph) => {
         const [primary] = kShortestPaths(graph, 0, 1, 1);
         fc.pre(primary !== undefined);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { fibreRttMs, greatCircleKm } from "../../base/network/great-circle.ts";
 import type { Coordinates } from "../../base/types.ts";
@@ -72,8 +72,8 @@ function linked(catalog: MemoryCatalog, a: Name, b: Name, there: number, back = 
 }
 
 describe("the map", () => {
-  test("LAT-1: distances from unit vectors are the haversine's", () => {
-    fc.assert(
+  test("LAT-1: distances from unit vectors are the haversine's", async () => {
+    await fc.assert(
       fc.property(places, places, (a, b) => {
         // Near the antipode both forms lose digits: asin is steep there.
         expect(Math.abs(arcKm(unitVector(a), unitVector(b)) - greatCircleKm(a, b))).toBeLessThan(0.5);
@@ -81,9 +81,9 @@ describe("the map", () => {
     );
   });
 
-  test("LAT-2: no expected time is faster than light, whatever was measured", () => {
+  test("LAT-2: no expected time is faster than light, whatever was measured", async () => {
     const time = fc.double({ min: 0.1, max: 400, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(places, places, fc.tuple(time, time, time, time), (from, at, [checkRttMs, told, mine, link]) => {
         const catalog = new MemoryCatalog()
           .putHub(hubView({ hubId: "hub", at: from, region: "a" }))
@@ -126,7 +126,7 @@ describe("upper bounds", () => {
 });
 
 describe("isolation", () => {
-  test("LAT-4: nothing about another service or namespace changes a service's times", () => {
+  test("LAT-4: nothing about another service or namespace changes a service's times", async () => {
     const foreign = fc.record({
       at: fc.constantFrom(...Object.values(AT)),
       isSameName: fc.boolean(),
@@ -136,7 +136,7 @@ describe("isolation", () => {
     });
     const ours = () => catalogOf("london", "frankfurt", "virginia").putHub(hubView({ hubId: "hub", at: AT.dublin }));
     const before = seen(ours(), AT.dublin).ms;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(foreign, { minLength: 1 }), (others) => {
         const catalog = ours();
         for (const [i, { at, isSameName, checkRttMs, rttMs, callers }] of others.entries()) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Reply } from "../../base/problem.ts";
 import { Random } from "../../base/random.ts";
@@ -118,8 +118,8 @@ function apply(catalog: MemoryCatalog, { kind, cluster, part }: { kind: string; 
 }
 
 describe("a decision", () => {
-  test("ROUTE-10: never names a cluster that a rule removed, and none is eligible exactly when it is refused", () => {
-    fc.assert(
+  test("ROUTE-10: never names a cluster that a rule removed, and none is eligible exactly when it is refused", async () => {
+    await fc.assert(
       fc.property(catalogs, questions, (catalog, asked) => {
         const reply = routerOver(catalog).route({ ...QUESTION, ...asked, explain: true }, 0);
         fc.pre(reply.ok || reply.problem.code !== "service_unknown");
@@ -134,8 +134,8 @@ describe("a decision", () => {
     );
   });
 
-  test("ROUTE-11: explain lists every offering cluster once, with one rule or with terms that add up exactly", () => {
-    fc.assert(
+  test("ROUTE-11: explain lists every offering cluster once, with one rule or with terms that add up exactly", async () => {
+    await fc.assert(
       fc.property(catalogs, questions, (catalog, asked) => {
         const reply = routerOver(catalog).route({ ...QUESTION, ...asked, explain: true }, 0);
         const explain = reply.ok ? reply.value.explain : problem(reply).explain;
@@ -154,8 +154,8 @@ describe("a decision", () => {
     );
   });
 
-  test("ROUTE-11: the chosen one and its alternatives carry the very scores of the explanation, best first", () => {
-    fc.assert(
+  test("ROUTE-11: the chosen one and its alternatives carry the very scores of the explanation, best first", async () => {
+    await fc.assert(
       fc.property(catalogs, questions, (catalog, asked) => {
         const reply = routerOver(catalog).route({ ...QUESTION, ...asked, explain: true }, 0);
         fc.pre(reply.ok);
@@ -170,8 +170,8 @@ describe("a decision", () => {
     );
   });
 
-  test("ROUTE-12: names at most `limit` clusters, each once", () => {
-    fc.assert(
+  test("ROUTE-12: names at most `limit` clusters, each once", async () => {
+    await fc.assert(
       fc.property(catalogs, questions, (catalog, asked) => {
         const reply = routerOver(catalog).route({ ...QUESTION, ...asked }, 0);
         fc.pre(reply.ok);
@@ -182,8 +182,8 @@ describe("a decision", () => {
     );
   });
 
-  test("ROUTE-13: a used router answers as a fresh one does, whatever changed, and with a tiny cache", () => {
-    fc.assert(
+  test("ROUTE-13: a used router answers as a fresh one does, whatever changed, and with a tiny cache", async () => {
+    await fc.assert(
       fc.property(
         catalogs,
         fc.array(fc.tuple(questions, changes), { minLength: 1, maxLength: 8 }),
@@ -263,9 +263,9 @@ describe("a decision", () => {
     expect(value(router.route(QUESTION, 2_000))).toMatchObject({ data_age_ms: 1_000, chosen: { cluster_id: "d" } });
   });
 
-  test("ROUTE-3: a cluster whose owner is down is chosen only if no other is eligible", () => {
+  test("ROUTE-3: a cluster whose owner is down is chosen only if no other is eligible", async () => {
     const load = fc.integer({ min: 0, max: 100 }).map((percent) => percent / 100);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...STRATEGIES), load, fc.boolean(), fc.string(), (strategy, busy, ailing, sticky) => {
         const state = ailing ? ("warning" as const) : ("passing" as const);
         const catalog = new MemoryCatalog()

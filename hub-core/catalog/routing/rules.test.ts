@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { versionRange } from "../../base/input/version-range.ts";
 import { CLUSTER_DEFAULTS } from "../../base/wire/catalog.ts";
@@ -142,9 +142,9 @@ describe("rules remove", () => {
     for (const text of ["banana", "^nonsense", "1.2.3.4", "a || 1"]) expect(versionRange(text)).toBeNull();
   });
 
-  test("ROUTE-7: a caret range holds from its own version up to the next breaking one, for any version", () => {
+  test("ROUTE-7: a caret range holds from its own version up to the next breaking one, for any version", async () => {
     const part = fc.integer({ min: 0, max: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(part, part, part, part, part, part, (a, b, c, x, y, z) => {
         const after = x - a || y - b || z - c;
         const sameBreaking = a > 0 ? x === a : b > 0 ? x === 0 && y === b : x === 0 && y === 0 && z === c;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { RouteAnswer, RouteQuestion } from "./index.ts";
 import { type ClusterSpec, clusterView, MemoryCatalog } from "./testing/memory-catalog.ts";
@@ -57,7 +57,7 @@ test("ROUTE-68: an answer says that another cluster took a client because its ow
   });
 });
 
-test("ROUTE-68: the chosen cluster is one of those that the answer calls equal, and all of those are near the best", () => {
+test("ROUTE-68: the chosen cluster is one of those that the answer calls equal, and all of those are near the best", async () => {
   const cluster = fc.record({
     longitude: fc.integer({ min: 10, max: 16 }),
     demand: fc.constantFrom(0, 0.5, 0.95, 1.5),
@@ -65,7 +65,7 @@ test("ROUTE-68: the chosen cluster is one of those that the answer calls equal, 
     vouched: fc.boolean(),
   });
   const strategy = fc.constantFrom("best", "nearest", "least_loaded", "weighted");
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(cluster, { minLength: 1, maxLength: 12 }),
       strategy,

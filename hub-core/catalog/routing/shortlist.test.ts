@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Metrics } from "../../base/telemetry/metrics.ts";
 import { breadthOf } from "./decide.ts";
@@ -11,7 +11,7 @@ import { plainQuestion } from "./testing/question.ts";
 
 const QUESTION: RouteQuestion = { ...plainQuestion("api", { latitude: 0, longitude: 0 }), decisionId: "d" };
 
-test("ROUTE-18: a ranking is what sorting all that no rule removed would give, ties at the very edge included", () => {
+test("ROUTE-18: a ranking is what sorting all that no rule removed would give, ties at the very edge included", async () => {
   const costs = fc.array(
     fc.record({ cost: fc.oneof(fc.constantFrom(0, 1, 2, 3, 30, 50, 51), fc.nat(1_000)), down: fc.boolean() }),
     {
@@ -20,7 +20,7 @@ test("ROUTE-18: a ranking is what sorting all that no rule removed would give, t
       size: "max",
     },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(costs, fc.constantFrom(...STRATEGIES), (clusters, strategy) => {
       const catalog = new MemoryCatalog();
       clusters.forEach(({ cost, down }, i) => {

@@ -35,7 +35,7 @@ export function shortlistOf(
   const least: number[] = [];
   // The threshold only falls, so most candidates cost one comparison.
   let threshold = Infinity;
-  for (let row = nextWithin(scan, fixed, 0, threshold); row < table.size; ) {
+  for (let row = nextWithin(scan, fixed, 0, threshold); row < table.size;) {
     const score = (scan.terms[slotOf[row] as number] as number) + (fixed[row] as number);
     found.push({ row, score });
     // A list of all rows needs no threshold, and sorting it this way would take quadratic time.
@@ -84,7 +84,7 @@ export function levelsOf(
   size: number,
 ): Level[] {
   const levels: Level[] = [];
-  for (let above = -Infinity, count = 0; count < size && count < scored.length; ) {
+  for (let above = -Infinity, count = 0; count < size && count < scored.length;) {
     let least = Infinity;
     for (const { score } of scored) if (score > above && score < least) least = score;
     for (const score of absent) if (score > above && score < least) least = score;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ChangeJournal } from "./change-journal.ts";
 
@@ -13,8 +13,8 @@ test("a journal names what changed after a version, the latest first, each once"
   expect(journal.since(9)).toEqual([]);
 });
 
-test("a journal says when it does not reach back far enough, and never leaves a change out", () => {
-  fc.assert(
+test("a journal says when it does not reach back far enough, and never leaves a change out", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 8 }), fc.array(fc.integer({ min: 0, max: 3 })), (limit, steps) => {
       const journal = new ChangeJournal<number>(limit, 0);
       const all: { version: number; id: number }[] = [];

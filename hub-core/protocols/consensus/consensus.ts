@@ -436,7 +436,7 @@ export class Consensus {
   }
 
   #serve(ctx: ConsensusContext): void {
-    for (let before = this.#progress(); ; ) {
+    for (let before = this.#progress(); ;) {
       this.#applyCommitted(ctx);
       this.#leaseGrace.review(this.raft, this.state.keyValues, ctx);
       if (this.options.mayBeCopy) this.#revisionFloor.review(this.raft, this.options.hasOldHub, ctx);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Applied, Configuration, Entry, Operation } from "../../base/wire/log.ts";
 import { keyValueOperation } from "../state/strong/model.test-helper.ts";
@@ -83,8 +83,8 @@ function build(state: GroupState, written: Written, between: (index: number) => 
   });
 }
 
-test("STRONG-13: equal entries give equal bytes, hash and replies, with or without snapshots in between", () => {
-  fc.assert(
+test("STRONG-13: equal entries give equal bytes, hash and replies, with or without snapshots in between", async () => {
+  await fc.assert(
     fc.property(log, (written) => {
       const whole = freshState();
       const replies = build(whole, written);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { HubId } from "../../base/types.ts";
 import type { MemberState } from "../../base/wire/catalog.ts";
@@ -145,8 +145,8 @@ const anyMember = fc.record({
 const anyRoster = fc.array(anyMember, { minLength: ids.length, maxLength: ids.length });
 const anyPresent = fc.tuple(fc.subarray(ids, { minLength: 1, maxLength: 7 }), fc.subarray(ids));
 
-test("RAFT-43: any configuration becomes stable after a few changes", () => {
-  fc.assert(
+test("RAFT-43: any configuration becomes stable after a few changes", async () => {
+  await fc.assert(
     fc.property(anyRoster, anyPresent, fc.constantFrom(0, NOW), (roster, [voting, learning], since) => {
       const members = roster.flatMap(({ known, ...one }, i) =>
         known ? [member(ids[i] as string, { ...one, isParent: i === 3 })] : [],
@@ -180,9 +180,9 @@ test("RAFT-43: any configuration becomes stable after a few changes", () => {
   );
 });
 
-test("RAFT-41: with all hubs up, no region has two voters while another has none", () => {
+test("RAFT-41: with all hubs up, no region has two voters while another has none", async () => {
   const regions = fc.array(fc.constantFrom("one", "two", "three", "four"), { minLength: 12, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(regions, anyPresent, (each, [voting]) => {
       const members = each.map((region, i) => member(ids[i] as string, { region }));
       const { present } = follow(votersOf(voting), view(members));

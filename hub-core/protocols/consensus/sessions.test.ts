@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Command, Session } from "../../base/wire/log.ts";
 import { briefly, inside, put } from "../state/strong/operations.test-helper.ts";
@@ -35,7 +35,7 @@ test("SESS-1: a duplicate command gets the original reply and changes nothing", 
   expect(restored.outcome(session(1, 1, 2))).toBeUndefined();
 });
 
-test("SESS-1: reordered and duplicated commands are applied once, or never if they are below the floor", () => {
+test("SESS-1: reordered and duplicated commands are applied once, or never if they are below the floor", async () => {
   // Commands as a hub makes them: `seq` goes up by one, and the floor never goes back.
   const made = fc
     .array(fc.record({ restart: fc.nat(9).map((n) => n === 0), raise: fc.nat(3) }), { minLength: 1, maxLength: 20 })
@@ -49,7 +49,7 @@ test("SESS-1: reordered and duplicated commands are applied once, or never if th
       });
     });
   const logged = made.chain((commands) => fc.array(fc.constantFrom(...commands), { maxLength: 60 }));
-  fc.assert(
+  await fc.assert(
     fc.property(logged, (commands) => {
       const log = new Log();
       const first = new Map<string, unknown>();

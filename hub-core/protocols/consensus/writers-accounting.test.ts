@@ -1,5 +1,5 @@
 /** Tests the replies to writes under every order of leader changes, rejections and timeouts. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { answered, type Reply } from "../../base/problem.ts";
 import { briefly, put } from "../state/strong/operations.test-helper.ts";
@@ -94,9 +94,9 @@ test("RAFT-55: a write beyond the limit is rejected", () => {
   expect([replies, writers.waiting, writers.nextDeadline()]).toEqual([["429 too_many_writes"], MAX_WRITES, 1_000]);
 });
 
-test("RAFT-52: a write that may still commit is never reported as not written, in any order of events", () => {
+test("RAFT-52: a write that may still commit is never reported as not written, in any order of events", async () => {
   const what = fc.constantFrom("hand", "hand-again", "refuse", "busy", "fail", "apply", "new-term");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(what, { maxLength: 30 }), (steps) => {
       const { writers, replies } = writersWith();
       /** Terms whose leader received the command without rejecting it, and so may have it in its log. */

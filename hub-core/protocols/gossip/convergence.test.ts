@@ -1,5 +1,5 @@
 /** Properties over arbitrary schedules. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { GOSSIP_MODES, GOSSIP_STRATEGIES } from "../../base/config/hub-config.ts";
 import { Random } from "../../base/random.ts";
@@ -36,8 +36,8 @@ const schedule = fc.record({
   steps: fc.array(step, { maxLength: 50 }),
 });
 
-test("GOSSIP-25: after any schedule of loss, doubling, reordering and cuts, a linked group converges, applying nothing twice", () => {
-  fc.assert(
+test("GOSSIP-25: after any schedule of loss, doubling, reordering and cuts, a linked group converges, applying nothing twice", async () => {
+  await fc.assert(
     fc.property(schedule, ({ seed, loss, doubled, steps, strategy, mode, maxQueued, maxInFlightBytes }) => {
       const random = new Random(seed);
       let stormy = true;

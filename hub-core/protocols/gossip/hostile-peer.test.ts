@@ -1,6 +1,6 @@
 /** Feeds gossip arbitrary messages that pass the decoder. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
 import type { Rumor } from "../../base/wire/catalog.ts";
@@ -58,8 +58,8 @@ const message: fc.Arbitrary<GossipMessage> = fc.oneof(
   }),
 );
 
-test("GOSSIP-12: arbitrary messages from a peer cause no exception, loop or queue overflow", () => {
-  fc.assert(
+test("GOSSIP-12: arbitrary messages from a peer cause no exception, loop or queue overflow", async () => {
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 40 }), (said) => {
       let sent = 0;
       const group = new VirtualGroup({ size: 3, maxQueued: 64, onSent: () => (sent += 1) });

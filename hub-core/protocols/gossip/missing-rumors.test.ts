@@ -10,7 +10,7 @@ test("GOSSIP-4: announcers are asked in turn, with growing timeouts, a bounded n
   missing.announced(id, "y", 100);
   const asked: string[] = [];
   const waits: number[] = [];
-  for (let last = 0; missing.nextDue !== Number.POSITIVE_INFINITY; ) {
+  for (let last = 0; missing.nextDue !== Number.POSITIVE_INFINITY;) {
     const now = missing.nextDue;
     waits.push(now - last);
     last = now;

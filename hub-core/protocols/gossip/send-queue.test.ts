@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Rumor } from "../../base/wire/catalog.ts";
 import { PRIORITIES, type Priority } from "../../base/wire/record-kind.ts";
@@ -80,7 +80,7 @@ test("GOSSIP-24: the predecessor chain never skips a dropped rumor", () => {
   expect(drain(queue).map(({ rumor, previous }) => [rumor.seq, previous])).toEqual([[8, 7]]);
 });
 
-test("GOSSIP-12: the queue never exceeds its limit and holds one rumor per key", () => {
+test("GOSSIP-12: the queue never exceeds its limit and holds one rumor per key", async () => {
   const pushes = fc.array(
     fc.record({
       key: fc.constantFrom("p", "q", "r", "s", "t"),
@@ -89,7 +89,7 @@ test("GOSSIP-12: the queue never exceeds its limit and holds one rumor per key",
     }),
     { maxLength: 200 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(pushes, fc.integer({ min: 1, max: 6 }), (script, limit) => {
       const queue = new SendQueue(limit);
       script.forEach(({ key, priority, take }, index) => {

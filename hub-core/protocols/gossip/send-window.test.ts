@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ReceiveWindow } from "./receive-window.ts";
 import { SendWindow } from "./send-window.ts";
@@ -50,14 +50,14 @@ test("GOSSIP-14: an acknowledgement of what was never sent frees nothing", () =>
   expect(sender.inFlightBytes).toBe(10);
 });
 
-test("GOSSIP-14: over any order and loss, only what arrived is confirmed, and in-flight bytes are never negative", () => {
+test("GOSSIP-14: over any order and loss, only what arrived is confirmed, and in-flight bytes are never negative", async () => {
   const script = fc.array(
     fc.record({ arrives: fc.boolean(), late: fc.integer({ min: 0, max: 40 }), ack: fc.boolean() }),
     {
       maxLength: 120,
     },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(script, (steps) => {
       const sender = new SendWindow(1_000_000);
       const receiver = new ReceiveWindow();

@@ -1,17 +1,17 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compareToPage, pageOf } from "./version-vectors.ts";
 
 const vectors = fc.dictionary(fc.constantFrom("a", "b", "c", "d", "e", "f", "g", "h"), fc.integer({ min: 1, max: 5 }));
 
-test("GOSSIP-20: the pages of a vector, compared one by one, find every difference once", () => {
-  fc.assert(
+test("GOSSIP-20: the pages of a vector, compared one by one, find every difference once", async () => {
+  await fc.assert(
     fc.property(vectors, vectors, fc.integer({ min: 1, max: 4 }), (ours, theirs, pageSize) => {
       const own = new Map(Object.entries(ours));
       const other = new Map(Object.entries(theirs));
       const theyLack: string[] = [];
       const weLack: string[] = [];
-      for (let after: string | null = null, last = false; !last; ) {
+      for (let after: string | null = null, last = false; !last;) {
         const page = pageOf(other, after, pageSize);
         expect(page.entries.length).toBeLessThanOrEqual(pageSize);
         const difference = compareToPage(own, page);

@@ -1,6 +1,6 @@
 /** Tests messages that are too large for a frame or too new for the peer. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, expect, test } from "vitest";
 import { profileValues } from "../../base/config/resolve-settings.ts";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
@@ -136,9 +136,9 @@ test("LINK-18: a message that fits no frame arrives as one, in its place among t
   expect(a.metrics.value("federation_messages_oversized_total", { kind: "group-relay" })).toBe(1);
 });
 
-test("LINK-18: lost, duplicated and late parts never mix two messages or block later ones", () => {
+test("LINK-18: lost, duplicated and late parts never mix two messages or block later ones", async () => {
   const strike = fc.record({ at: fc.nat(11), kind: fc.constantFrom("lose", "repeat", "late") });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(strike, { maxLength: 6 }), (strikes) => {
       const [c, d] = [new End("c"), new End("d")];
       greet(c, d);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, expect, test } from "vitest";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
 import type { Notice, Outbox, StoredWrite } from "../../base/machine/outbox.ts";
@@ -114,14 +114,14 @@ test("SWIM-19: gossip that contradicts a linked hub's own identity is ignored", 
   expect(self.member("x")).toMatchObject({ incarnation: 9, identity: moved });
 });
 
-test("SWIM-4: updates merge to the same view in whatever order they arrive, and however often", () => {
+test("SWIM-4: updates merge to the same view in whatever order they arrive, and however often", async () => {
   const update = fc.record({
     kind: fc.constantFrom("alive", "suspect", "failed", "left"),
     hubId: fc.constantFrom("x", "y"),
     incarnation: fc.integer({ min: 1, max: 4 }),
     from: fc.constantFrom("a", "b", "c"),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(update, { maxLength: 16 }), fc.integer(), (raw, seed) => {
       const updates = raw.map(({ kind, hubId, incarnation, from }): MemberUpdate => {
         if (kind === "alive") return alive(hubId, incarnation);

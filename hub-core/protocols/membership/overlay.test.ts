@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { HubId, HubIdentity } from "../../base/types.ts";
 import { Overlay } from "./overlay.ts";
@@ -36,8 +36,8 @@ function reached(overlay: Overlay, from: HubId): Set<HubId> {
   return seen;
 }
 
-test("RING-1: neighbours are mutual, within the budget, and connect the group", () => {
-  fc.assert(
+test("RING-1: neighbours are mutual, within the budget, and connect the group", async () => {
+  await fc.assert(
     fc.property(groups, budgets, (numbers, budget) => {
       const overlay = overlayOf(numbers, budget);
       for (const n of numbers) {
@@ -56,8 +56,8 @@ test("RING-1: a group within the budget is a full mesh", () => {
   expect([...overlay.neighboursOf("hub-3")].sort()).toEqual(["hub-1", "hub-2", "hub-4", "hub-5"]);
 });
 
-test("RING-1: the order of joining does not matter", () => {
-  fc.assert(
+test("RING-1: the order of joining does not matter", async () => {
+  await fc.assert(
     fc.property(groups, budgets, (numbers, budget) => {
       const forth = overlayOf(numbers, budget);
       const back = overlayOf([...numbers].reverse(), budget);
@@ -66,8 +66,8 @@ test("RING-1: the order of joining does not matter", () => {
   );
 });
 
-test("RING-2: a departure changes at most two links per ring of any other", () => {
-  fc.assert(
+test("RING-2: a departure changes at most two links per ring of any other", async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.integer({ min: 0, max: 999 }), { minLength: 12, maxLength: 60 }), (numbers) => {
       const overlay = overlayOf(numbers, 6);
       const [gone, ...rest] = numbers as [number, ...number[]];
@@ -108,8 +108,8 @@ test("SUSP-5: the nearest unsuspected take the place of suspected neighbours", (
   for (const juror of confirmers) expect(suspected.has(juror)).toBe(false);
 });
 
-test("RING-3: no local hub wants a link that its parent, with half as many rings, does not want too", () => {
-  fc.assert(
+test("RING-3: no local hub wants a link that its parent, with half as many rings, does not want too", async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.integer({ min: 0, max: 999 }), { minLength: 10, maxLength: 40 }), (numbers) => {
       const [ofLocal, ofParent] = [overlayOf(numbers, 8), overlayOf(numbers, 4)];
       for (const overlay of [ofLocal, ofParent]) overlay.put({ ...hub(7), hubId: "parent", tier: "regional" });

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { MAX_ACCUSERS, Suspicion, suspicionTimeoutMs } from "./suspicion.ts";
 
 const RULES = { needed: 3, minMs: 3_000, maxMs: 6_000, settleMs: 200, heardAt: Number.NEGATIVE_INFINITY };
 
-test("SUSP-1: the time-out starts at the maximum, shrinks with every confirmation, and ends at the minimum", () => {
-  fc.assert(
+test("SUSP-1: the time-out starts at the maximum, shrinks with every confirmation, and ends at the minimum", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 10 }),
       fc.integer({ min: 1, max: 5_000 }),
@@ -73,13 +73,13 @@ test("SUSP-1: accusers are bounded", () => {
   expect(suspicion.accusers).toHaveLength(MAX_ACCUSERS);
 });
 
-test("SUSP-2: earliestDeadline is a lower bound for the deadline under any rules", () => {
+test("SUSP-2: earliestDeadline is a lower bound for the deadline under any rules", async () => {
   const accusation = fc.record({
     from: fc.constantFrom("a", "b", "c", "d"),
     evidence: fc.constantFrom("silence" as const, "closed" as const),
     at: fc.integer({ min: 0, max: 2_000 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(accusation, { minLength: 1, maxLength: 8 }),
       fc.integer({ min: 1, max: 3 }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../../base/random.ts";
 import { decode, encode } from "../../base/wire/codec.ts";
@@ -99,9 +99,9 @@ test("VIV-3: implausible samples and coordinates move nothing", () => {
   expect(vivaldi.coordinate).toEqual(before);
 });
 
-test("VIV-3: a coordinate survives the wire within its rounding, in at most 26 bytes at planetary distances", () => {
+test("VIV-3: a coordinate survives the wire within its rounding, in at most 26 bytes at planetary distances", async () => {
   const component = fc.double({ min: -400, max: 400, noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(component, { minLength: 8, maxLength: 8 }),
       fc.double({ min: 0, max: 300, noNaN: true }),

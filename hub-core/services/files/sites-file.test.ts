@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: that is the notation of variables in files.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { formatError } from "../../base/config/config-error.ts";
 import { fileKind } from "../../base/config/file-kind.ts";
@@ -213,7 +213,7 @@ test("CONFIG-53: an export needs no file or variable, and yields the same declar
   expect(exported(declaration)).toEqual(declaration);
 });
 
-test("CONFIG-53: any page and any text of a check survive an export, which has no control characters", () => {
+test("CONFIG-53: any page and any text of a check survive an export, which has no control characters", async () => {
   const { declaration } = parsed(FILE);
   const parts = [
     "\n",
@@ -234,7 +234,7 @@ test("CONFIG-53: any page and any text of a check survive an export, which has n
     "😀",
   ];
   const text = fc.array(fc.constantFrom(...parts, "a"), { maxLength: 12 }).map((chosen) => chosen.join(""));
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (before, after) => {
       const written = `${before}x${after}`;
       const services = declaration.services.map((each) => ({ ...each, check: { path: "/", body_contains: written } }));

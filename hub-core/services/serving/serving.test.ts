@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Arm } from "../../base/config/hub-config.ts";
 import { onItsSide, routeShares } from "../../catalog/routing/index.ts";
@@ -29,8 +29,8 @@ const anyCluster = fc.record({
 });
 const anyActive = fc.constantFrom(undefined, undefined, undefined, null, "c0");
 
-test("SITE-19: the clusters that serve are exactly those that the router chooses", () => {
-  fc.assert(
+test("SITE-19: the clusters that serve are exactly those that the router chooses", async () => {
+  await fc.assert(
     fc.property(fc.array(anyCluster, { minLength: 1, maxLength: 4 }), anyArms, anyActive, (clusters, arms, active) => {
       const hub = hubView({ hubId: "hub", at: HERE });
       const catalog = new MemoryCatalog().putHub(hub);

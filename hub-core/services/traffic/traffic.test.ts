@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { MOST_CLUSTERS, trafficOf } from "./answers.ts";
 import { MAX_BATCH_BYTES, type Served, TrafficInbox, TrafficOutbox } from "./batches.ts";
@@ -22,7 +22,7 @@ function drained(outbox: TrafficOutbox): TrafficRow[] {
   return rows;
 }
 
-test("TRAFFIC-1: counts of many isolates and hubs are exact, and their percentiles are at most 1/64 off", () => {
+test("TRAFFIC-1: counts of many isolates and hubs are exact, and their percentiles are at most 1/64 off", async () => {
   const request = fc.record({
     isolate: fc.nat(5),
     at: fc.nat(200_000),
@@ -52,10 +52,10 @@ test("TRAFFIC-1: counts of many isolates and hubs are exact, and their percentil
       expect(Math.abs((total.latency_ms?.[`p${percent}`] as number) - exact)).toBeLessThanOrEqual(exact / 64);
     }
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });
 
-test("TRAFFIC-2: every request counts once, whichever calls and answers are lost", () => {
+test("TRAFFIC-2: every request counts once, whichever calls and answers are lost", async () => {
   const property = fc.property(fc.array(fc.constantFrom("call lost", "answer lost", "delivered")), (fates) => {
     const [outbox, inbox] = [new TrafficOutbox(() => "id"), new TrafficInbox()];
     const received: TrafficRow[] = [];
@@ -67,7 +67,7 @@ test("TRAFFIC-2: every request counts once, whichever calls and answers are lost
     }
     expect(requestsOf(sumOf(received))).toBe(fates.length);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test("TRAFFIC-3: only a country code becomes an origin", () => {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, describe, expect, test } from "vitest";
 import { answering, type End, type Lab, lab, passed, type Upstream, upstream } from "./lab.test-helper.ts";
 
@@ -443,7 +443,7 @@ test("no input ends the proxy or reaches another client", async () => {
     fc.constantFrom("end", "destroy", "resetAndDestroy"),
   );
   await fc.assert(
-    fc.asyncProperty(inputs, async ([parts, ending]) => {
+    fc.property(inputs, async ([parts, ending]) => {
       const client = await door.client(parts.join(""));
       await new Promise(setImmediate);
       client.socket[ending as "end"]();

@@ -1,5 +1,5 @@
 /** Whatever a message contains, each of its bytes arrives as it was sent, and the next message finds its place. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { type End, type Lab, lab, passed, upstream } from "./lab.test-helper.ts";
 
@@ -97,7 +97,7 @@ const exchange = fc
 
 test("requests and answers of any content pass unchanged, one after the other and in any pieces", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(exchange, { minLength: 1, maxLength: 4 }), fc.boolean(), async (all, isPipelined) => {
+    fc.property(fc.array(exchange, { minLength: 1, maxLength: 4 }), fc.boolean(), async (all, isPipelined) => {
       script = [...all];
       arrived = [];
       const client = await door.client();

@@ -1,6 +1,5 @@
 /** Opens connections to origins. */
 import { lookup } from "node:dns";
-import { existsSync, readFileSync } from "node:fs";
 import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import tls, { type ConnectionOptions, type SecureContext } from "node:tls";
 import { isPublicHost } from "../../../hub-core/base/network/public-host.ts";
@@ -65,11 +64,9 @@ export function contextOf(ca: string | undefined): SecureContext {
   return context;
 }
 
-/** A list of authorities replaces the default one. Node can name all of those only from version 22.15 on. */
+/** A list of authorities replaces the default one. */
 export function usualAuthorities(): readonly string[] {
-  if (tls.getCACertificates) return [...tls.getCACertificates(), ...tls.getCACertificates("system")];
-  const extra = process.env.NODE_EXTRA_CA_CERTS ?? "";
-  return [...tls.rootCertificates, ...(existsSync(extra) ? [readFileSync(extra, "utf8")] : [])];
+  return [...tls.getCACertificates(), ...tls.getCACertificates("system")];
 }
 
 const publicLookup: LookupFunction = (name, options, done) => {

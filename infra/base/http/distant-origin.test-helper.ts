@@ -13,7 +13,7 @@ export class DistantOrigin {
   readonly far: Socket[] = [];
 
   async listen(port: number, delayMs: number): Promise<string> {
-    const server = createHttp2Server().on("stream", (stream, head) => {
+    const server = createHttp2Server().on("stream", (stream: ServerHttp2Stream, head) => {
       stream.on("error", () => undefined).resume();
       stream.respond({ "content-type": "application/grpc" });
       if (head[":path"] !== "/held") return void stream.end("ok");

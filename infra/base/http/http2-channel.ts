@@ -29,7 +29,7 @@ export class Http2Connection {
       this.#session = session;
       session.setLocalWindowSize(CONNECTION_WINDOW);
     });
-    server.on("stream", (stream, pseudo, flags, raw?: string[]) => {
+    server.on("stream", (stream: ServerHttp2Stream, pseudo, flags, raw?: string[]) => {
       const { ":method": method = "", ":path": target = "", ":authority": authority } = pseudo;
       const headers = fromHttp2(raw);
       if (authority !== undefined) headers.set("host", authority);

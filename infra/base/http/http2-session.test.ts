@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { constants, createServer } from "node:http2";
+import { constants, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
@@ -58,7 +58,7 @@ test("new calls leave a silent connection, and its open ones survive a pause of 
 /** Refuses the first requests after it has read a part of their bodies, and echoes the others. */
 async function refusing(refusals: number, afterBytes: number) {
   const seen = { streams: 0 };
-  const server = createServer().on("stream", (stream) => {
+  const server = createServer().on("stream", (stream: ServerHttp2Stream) => {
     stream.on("error", () => undefined);
     if (seen.streams++ >= refusals) {
       stream.respond();

@@ -1,7 +1,7 @@
 import { createServer } from "node:http";
 import { Duplex } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { MalformedMessage, MessageReader, WantedFields } from "./message-reader.ts";
 
@@ -82,7 +82,7 @@ function ours(bytes: Buffer): string[] {
   const reader = new MessageReader("request", 16_384);
   const requests: string[] = [];
   try {
-    for (let rest: Buffer | null = bytes; rest; ) {
+    for (let rest: Buffer | null = bytes; rest;) {
       const parts: unknown[] = [];
       rest = reader.read(rest, {
         head: ({ target, headers }) => parts.push(target, headers.raw),
@@ -126,7 +126,7 @@ test("node:http finds the same requests in any input, as far as both accept it",
   );
   const changes = fc.array(fc.tuple(fc.noBias(fc.nat(300)), fc.nat(1), noise), { maxLength: 2 });
   let compared = 0;
-  const agree = fc.asyncProperty(fc.array(request, { minLength: 3, maxLength: 3 }), changes, async (parts, edits) => {
+  const agree = fc.property(fc.array(request, { minLength: 3, maxLength: 3 }), changes, async (parts, edits) => {
     const text = edits.reduce((all, [at, cut, put]) => all.slice(0, at) + put + all.slice(at + cut), parts.join(""));
     const [own, other] = [ours(Buffer.from(text)), await nodes(Buffer.from(text))];
     expect(own.slice(0, other.length)).toEqual(other.slice(0, own.length));
@@ -136,7 +136,7 @@ test("node:http finds the same requests in any input, as far as both accept it",
   expect(compared).toBeGreaterThan(500);
 });
 
-test("a reader that wants only some headers frames and refuses responses like one that lists all", () => {
+test("a reader that wants only some headers frames and refuses responses like one that lists all", async () => {
   const outcome = (text: string, wanted?: WantedFields): unknown => {
     const reader = new MessageReader("response", 1_000, wanted);
     const seen: unknown[] = [];
@@ -156,7 +156,7 @@ test("a reader that wants only some headers frames and refuses responses like on
     fc.constantFrom("2", "3 ", "2, 2", "chunked", "close", "a: 1", "\0", "\xa0", ""),
     fc.constantFrom("\r\n", "\r\n", "\r\n", "\n", "\r"),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line, { maxLength: 4 }), (lines) => {
       const text = `HTTP/1.1 200 OK\r\n${lines.flat().join("")}\r\n0\r\n\r\n`;
       expect(outcome(text, new WantedFields(["a"]))).toEqual(outcome(text));

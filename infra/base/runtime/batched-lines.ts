@@ -32,7 +32,9 @@ export async function readBatchedLines(
   pause: () => Promise<void> = () => sleep(PAUSE_MS),
 ): Promise<void> {
   async function* batches(): AsyncGenerator<Buffer> {
-    for await (const batch of output as AsyncIterable<Buffer>) {
+    for await (const first of output as AsyncIterable<Buffer>) {
+      // A stream yields its buffered chunks one by one, and each would otherwise wait for a pause of its own.
+      const batch = Buffer.concat([first, output.read(output.readableLength) ?? Buffer.alloc(0)]);
       yield batch;
       if (batch.length < FULL_BATCH_BYTES) await pause();
     }

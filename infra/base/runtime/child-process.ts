@@ -5,7 +5,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
-import nodeModule from "node:module";
+import { flushCompileCache } from "node:module";
 import { messageOf } from "../errors.ts";
 import { type Program, programFile } from "../layout.ts";
 import { readBatchedLines } from "./batched-lines.ts";
@@ -20,8 +20,7 @@ export interface Child<Ready> {
 }
 
 type FromChild<Ready> =
-  | { readonly kind: "ready"; readonly ready: Ready }
-  | { readonly kind: "failed"; readonly message: string };
+  { readonly kind: "ready"; readonly ready: Ready } | { readonly kind: "failed"; readonly message: string };
 
 const READY_WITHIN_MS = 30_000;
 /** With V8's defaults, a busy gate would grow by 200 MB, and its collector's threads would take the runtime's core. */
@@ -87,13 +86,13 @@ export function runAsChild<Config, Ready>(main: (config: Config) => Promise<Read
     main(config as Config).then(
       (ready) => {
         process.send?.({ kind: "ready", ready });
-        // Flush the compile cache now, because a killed child cannot. Node 20 lacks this function.
-        nodeModule.flushCompileCache?.();
+        // Flush the compile cache now, because a killed child cannot.
+        flushCompileCache();
       },
       (error: unknown) => {
         process.send?.({ kind: "failed", message: messageOf(error) });
         process.exitCode = 1;
-        process.disconnect();
+        process.disconnect?.();
       },
     );
   });

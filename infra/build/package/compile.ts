@@ -1,6 +1,6 @@
 /** Compiles each part of the product to JavaScript that contains its libraries. */
 import { mkdir, readFile, writeFile } from "node:fs/promises";
-import { basename, dirname, join, relative } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { build as buildPage } from "vite";
 import {
@@ -11,7 +11,6 @@ import {
   NODE_SITE_ENTRY,
   PLATFORM_WRAPPER_ENTRY,
   PROGRAMS,
-  type Program,
   ROOT,
   SITE_ENTRY,
   SUPERVISED_SITE_ENTRY,
@@ -20,19 +19,6 @@ import {
 } from "../../base/layout.ts";
 import { compileWorker, englishOnly } from "../../base/runtime/bundle.ts";
 import { splitRegion } from "../region/split.ts";
-
-/** The entry `program:FILE` runs FILE after the polyfills. The imports are dynamic because esbuild reorders static ones across chunks. */
-const programEntries: Plugin = {
-  name: "program-entries",
-  setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^program:/ }, ({ path }) => ({ namespace: "program", path: path.replace("program:", "./") }));
-    onLoad({ namespace: "program", filter: /./ }, ({ path }) => ({
-      resolveDir: ROOT,
-      contents: `if (Number.parseInt(process.versions.node, 10) < 22) await import("./infra/build/package/polyfills.js");
-        await import(${JSON.stringify(path)});`,
-    }));
-  },
-};
 
 /** Bundled CommonJS libraries load Node's own modules with `require`. */
 const REQUIRE =
@@ -43,10 +29,10 @@ const FOR_NODE = {
   bundle: true,
   format: "esm",
   platform: "node",
-  target: "node20",
+  target: "node26",
   // V8 compiles a literal with Unicode sets when it parses the file, but `new RegExp` only when that line runs.
   supported: { "regexp-set-notation": false },
-  plugins: [programEntries, englishOnly],
+  plugins: [englishOnly],
 } satisfies BuildOptions;
 
 const FOR_ANY_RUNTIME = {
@@ -58,13 +44,19 @@ const FOR_ANY_RUNTIME = {
   mainFields: ["module", "main"],
 } satisfies BuildOptions;
 
-/** Hono's client can send cookies and forms, and open WebSockets. No typed route of the API uses any of them. */
+/** Hono's client supports cookies, forms, WebSockets and paths that end in `/index`. No typed route of the API has any of them. */
 const withLeanHono: Plugin = {
   name: "with-lean-hono",
   setup: ({ onLoad }) => {
     onLoad({ filter: /hono.dist.utils.cookie\.js$/ }, () => ({ contents: "export let serialize;" }));
     onLoad({ filter: /hono.dist.client.client\.js$/ }, async ({ path }) => ({
-      contents: (await readFile(path, "utf8")).replace(/method === "ws"|args\?\.cookie|(?<=if \()args\.form/g, "false"),
+      contents: (await readFile(path, "utf8"))
+        .replace(/method === "ws"|args\?\.cookie|(?<=if \()args\.form/g, "false")
+        .replaceAll("removeIndexString(url)", "url"),
+    }));
+    // This check is for relative URLs, and ours all begin with `PATHS_ONLY`.
+    onLoad({ filter: /hono.dist.client.utils\.js$/ }, async ({ path }) => ({
+      contents: (await readFile(path, "utf8")).replaceAll("networkPathRegExp.test(urlString)", "false"),
     }));
   },
 };
@@ -111,7 +103,7 @@ export async function compileAgent(): Promise<void> {
   await build({
     ...FOR_NODE,
     plugins: [...FOR_NODE.plugins, withoutProjects],
-    entryPoints: ["program:infra/cli/agent-main.ts"],
+    entryPoints: ["infra/cli/agent-main.ts"],
     outfile: join(DIST, "agent.js"),
     banner: { js: `#!/usr/bin/env node\n${REQUIRE}` },
   });
@@ -119,31 +111,21 @@ export async function compileAgent(): Promise<void> {
 
 /** One file, because a node copies it into its state directory. */
 export async function compileNodeSite(): Promise<void> {
-  const entryPoints = [`program:${relative(ROOT, NODE_SITE_ENTRY)}`];
-  await build({ ...FOR_NODE, entryPoints, outfile: BUILT.nodeSite, banner: { js: REQUIRE }, external: ["undici"] });
+  await build({ ...FOR_NODE, entryPoints: [NODE_SITE_ENTRY], outfile: BUILT.nodeSite, banner: { js: REQUIRE } });
 }
-
-/** Programs that skip the Node 20 polyfills to start faster. They need none, and a planet starts many of them. */
-const WITHOUT_POLYFILLS: readonly string[] = ["backend", "gate", "wan"] satisfies Program[];
 
 /** Split into chunks, so that a command loads only its own code. */
 export async function compilePrograms(): Promise<void> {
-  const programs = Object.entries(PROGRAMS).map(([name, source]) => ({
-    in: WITHOUT_POLYFILLS.includes(name) ? source : `program:${source}`,
-    out: name,
-  }));
   await build({
     ...FOR_NODE,
-    // `mpreg/testing` gets no polyfills, because it runs in the user's process and must not change its globals.
-    entryPoints: [...programs, { in: "infra/local/testing/index.ts", out: "testing" }],
+    entryPoints: { ...PROGRAMS, testing: "infra/local/testing/index.ts" },
     outdir: BUILT.programs,
     splitting: true,
     banner: { js: REQUIRE },
     // The main file of jsonc-parser hides its imports from bundlers.
-    alias: { "node:sqlite": "./infra/build/package/sqlite.js", "jsonc-parser": "jsonc-parser/lib/esm/main.js" },
-    // Do not bundle these: esbuild has a native binary, vite and rolldown are needed only in a git clone, and undici
-    // would slow down every start on Node 20.
-    external: ["esbuild", "vite", "rolldown", "undici"],
+    alias: { "jsonc-parser": "jsonc-parser/lib/esm/main.js" },
+    // Do not bundle these: esbuild has a native binary, and vite and rolldown are needed only in a git clone.
+    external: ["esbuild", "vite", "rolldown"],
   });
 }
 

@@ -12,7 +12,7 @@ export async function inRounds(
   write: () => Promise<Restored>,
   check: () => Promise<Restored>,
 ): Promise<Restored> {
-  for (let left = planned; ; ) {
+  for (let left = planned; ;) {
     try {
       const restored = await write();
       const [before, last] = [countsOf(planned), countsOf(left)];

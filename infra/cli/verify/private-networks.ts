@@ -47,7 +47,7 @@ function fromEveryRegion(session: Session, name: string, url: string): Promise<F
 /** The HTTP endpoints of all clusters. Those of passing clusters come first, because a dead one proves nothing. */
 async function endpoints(session: Session): Promise<string[]> {
   const found: { readonly state: string; readonly endpoints?: unknown }[] = [];
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const query: { limit: string; cursor?: string } = { limit: "1000", ...(cursor && { cursor }) };
     const page = await session.call(({ api }) => api.clusters.$get({ query }));
     found.push(...page.clusters);

@@ -97,7 +97,7 @@ export async function startFederation({ topology = FOUR_REGIONS }: FederationOpt
  * await ready();
  */
 export async function miniflareFederation(options: MiniflareFederationOptions = {}): Promise<MiniflareFederation> {
-  // Imported late, because that code needs Node 22 as Miniflare does, and `startFederation` also runs on Node 20.
+  // Imported late, because `startFederation` needs none of that code.
   const { describeFederation } = await import("./miniflare.ts");
   return describeFederation(fileOf(options.topology ?? FOUR_REGIONS), options);
 }

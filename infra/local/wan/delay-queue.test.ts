@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DelayQueue, type Parcel } from "./delay-queue.ts";
 
@@ -42,9 +42,9 @@ test("a queue says when it is full and when there is room again", () => {
   expect([queue.full, queue.bytes]).toEqual([false, 6]);
 });
 
-test("whatever the delays, all comes out, in order, and nothing early", () => {
+test("whatever the delays, all comes out, in order, and nothing early", async () => {
   const pushes = fc.array(fc.record({ gap: fc.nat(50), delay: fc.nat(300) }), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(pushes, (steps) => {
       const queue = new DelayQueue(Infinity);
       const earliest: number[] = [];

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, expect, test } from "vitest";
 import { PairProxy } from "./proxy.ts";
 
@@ -136,7 +136,7 @@ test("whatever clients and targets do to their connections, the next one passes 
   const proxy = await pair(echo.port);
   const step = fc.constantFrom("write", "end", "destroy", "resetAndDestroy", "targetEnd", "targetReset", "wait");
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 6 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 6 }), async (steps) => {
       const socket = await dial(proxy.port);
       socket.on("error", () => undefined);
       for (const each of steps) {

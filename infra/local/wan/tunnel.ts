@@ -29,7 +29,7 @@ class Lane {
     this.#from = from;
     this.#to = to;
     this.#delay = delay;
-    from.on("data", (bytes) => {
+    from.on("data", (bytes: Buffer) => {
       this.queue.push({ kind: "bytes", bytes }, performance.now(), this.#delay());
       if (this.queue.full) from.pause();
       this.arm();

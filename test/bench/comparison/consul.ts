@@ -86,7 +86,7 @@ async function connect(url: string): Promise<Connection> {
   const valueIn = (reply: Reply): string => atob(parsed<[{ Value: string }]>(reply)[0].Value);
   /** `stale` would be slower, because followers learn late that an isolated write is committed. */
   async function* valuesAfter(key: string, first: Reply): AsyncGenerator<string> {
-    for (let last = first; ; ) {
+    for (let last = first; ;) {
       last = await read(key, `index=${last.headers["x-consul-index"]}`);
       yield valueIn(last);
     }

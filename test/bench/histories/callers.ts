@@ -93,7 +93,7 @@ export class Callers {
       const health = await this.#planet.call(region, `/hubs/${hub}/health`);
       if ((health.body as { synced?: boolean }).synced === false) throw new Error(`${hub} is not synced`);
       const clusters = new Map<string, ClusterBody>();
-      for (let cursor: string | null = workload.prefix; cursor?.startsWith(workload.prefix); ) {
+      for (let cursor: string | null = workload.prefix; cursor?.startsWith(workload.prefix);) {
         const page: ClusterPage | null = await get<ClusterPage>(`clusters?limit=${MAX_PAGE}&cursor=${cursor}`);
         for (const cluster of page?.clusters ?? []) clusters.set(cluster.cluster_id, cluster);
         cursor = page?.next_cursor ?? null;

@@ -27,7 +27,7 @@ export async function fill(planet: LocalPlanet, checkedAt: string): Promise<{ id
   const outside = hubs.filter(({ region }) => region !== LARGE_REGION);
   let next = 0;
   const register = async (): Promise<void> => {
-    for (let number = next++; ; ) {
+    for (let number = next++; ;) {
       const owners = number % 10 === 0 ? inside : outside;
       const { region, coordinates } = owners[Math.floor(number / 10) % owners.length] as (typeof hubs)[number];
       const cluster = clusterOf(number, coordinates, checkedAt);
@@ -92,7 +92,7 @@ export async function backUpAndRestore(planet: LocalPlanet, ids: readonly string
 async function definitionsAt(planet: LocalPlanet, region: string): Promise<Map<unknown, string>> {
   const definitions = new Map<unknown, string>();
   const hub = planet.region(region).hubs.find((id) => id.startsWith("regional"));
-  for (let query: string | null = ""; query !== null; ) {
+  for (let query: string | null = ""; query !== null;) {
     const { body } = await planet.call(region, `/hubs/${hub}/api/clusters?limit=${MAX_PAGE}${query}`, {
       role: "admin",
     });

@@ -84,7 +84,7 @@ class Run {
   async fill(withinMs: number): Promise<number> {
     await Promise.all(this.#servers.map((server) => once(server.listen(0, "127.0.0.1"), "listening")));
     const endsAt = performance.now() + withinMs;
-    for (let each = 0; ; ) {
+    for (let each = 0; ;) {
       const [from, before] = [each, this.#use().cpuMs];
       do {
         for (const index of this.#regions.keys()) await this.#register(index, each);

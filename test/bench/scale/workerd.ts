@@ -173,7 +173,7 @@ async function routeToAll(planet: LocalPlanet): Promise<void> {
 
 async function listAll(planet: LocalPlanet, expected: number): Promise<void> {
   let listed = 0;
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const path: string = `/api/clusters?limit=500${cursor && `&cursor=${cursor}`}`;
     const page = (await ask(planet, FULL, path)) as { clusters: unknown[]; next_cursor: string | null };
     listed += page.clusters.length;

@@ -99,7 +99,7 @@ async function sendBytes(request: IncomingMessage, answer: ServerResponse, size:
 }
 
 function* bytes(first: number, last: number): Generator<Buffer> {
-  for (let at = first; at <= last; ) {
+  for (let at = first; at <= last;) {
     const offset = at % CHUNK.length;
     const part = CHUNK.subarray(offset, Math.min(CHUNK.length, offset + last - at + 1));
     at += part.length;

@@ -15,7 +15,7 @@ export function memoryOf(...pids: readonly number[]): Sample {
     .map((row) => row.trim().split(/\s+/).map(Number) as [number, number, number]);
   const own = new Set(pids);
   // A process is listed after the one that started it, unless the numbers have begun again.
-  for (let before = 0; before !== own.size; ) {
+  for (let before = 0; before !== own.size;) {
     before = own.size;
     for (const [pid, parent] of rows) if (own.has(parent)) own.add(pid);
   }

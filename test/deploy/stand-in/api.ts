@@ -218,7 +218,7 @@ function zoneApi(state: Cloudflare): Hono {
     return Response.json({ result: { id } });
   });
   api.post("/dns_records", async ({ req }) => {
-    const record = { ...(await req.json()), id: newId() };
+    const record = { ...(await req.json<DnsRecord>()), id: newId() };
     if (!record.name) return refused(400, 9000, "DNS name is invalid.");
     if (state.domains.some(({ hostname }) => hostname === record.name))
       return refused(400, 81062, "A DNS record managed by Workers already exists on that host.");
@@ -242,7 +242,7 @@ function zoneApi(state: Cloudflare): Hono {
   });
   api.get("/workers/routes", () => ok(state.routes));
   api.post("/workers/routes", async ({ req }) => {
-    const route = { ...(await req.json()), id: newId() };
+    const route = { ...(await req.json<{ pattern: string; script: string }>()), id: newId() };
     if (!route.pattern) return refused(400, 10026, "Could not parse request body");
     if (state.routes.some(({ pattern }) => pattern === route.pattern))
       return refused(409, 10020, "A route with the same pattern already exists");
@@ -261,7 +261,7 @@ function accountApi(state: Cloudflare): Hono {
   api.get("/subscriptions", () => ok(state.plans.map((id) => ({ rate_plan: { id } }))));
   api.get("/storage/kv/namespaces", (c) => paged(c, state.namespaces));
   api.post("/storage/kv/namespaces", async ({ req }) => {
-    const { title, jurisdiction } = await req.json();
+    const { title, jurisdiction } = await req.json<{ title: string; jurisdiction?: string }>();
     const namespace = { title, id: newId(), ...(jurisdiction && { jurisdiction }) };
     if (!title) return refused(400, 10019, "The title is missing");
     if (![undefined, "eu", "fedramp", "us"].includes(jurisdiction)) return refused(400, 10012, "Unknown jurisdiction");
@@ -279,7 +279,7 @@ function accountApi(state: Cloudflare): Hono {
   );
   api.put("/workers/subdomain", async ({ req }) => {
     if (state.subdomain) return refused(409, 10036, "The account already has a subdomain");
-    state.subdomain = (await req.json()).subdomain;
+    state.subdomain = (await req.json<{ subdomain: string }>()).subdomain;
     state.isSubdomainNew = true;
     return ok({ subdomain: state.subdomain });
   });
@@ -293,7 +293,7 @@ function accountApi(state: Cloudflare): Hono {
   });
   api.get("/workers/domains", () => ok(state.domains.map(listed)));
   api.put("/workers/domains", async ({ req }) => {
-    const { hostname, service } = await req.json();
+    const { hostname, service } = await req.json<{ hostname: string; service: string }>();
     if (!state.scripts.has(service)) return refused(404, 10007, "This Worker does not exist on your account.");
     return attach(state, [hostname], service, false) ?? ok(listed(state.domains.at(-1) ?? {}));
   });
@@ -375,7 +375,9 @@ function scriptApi(state: Cloudflare): Hono {
 
   api.get("/scripts", () => ok([...state.scripts].map(listed)));
   api.post("/scripts/:name/assets-upload-session", async ({ req }) =>
-    (await req.json()).manifest ? ok({ jwt: "e30.e30.e30", buckets: [] }) : refused(400, 10304, "Invalid manifest"),
+    (await req.json<{ manifest?: object }>()).manifest
+      ? ok({ jwt: "e30.e30.e30", buckets: [] })
+      : refused(400, 10304, "Invalid manifest"),
   );
   api.put("/scripts/:name", async ({ req }) => {
     if (state.subdomain === null) return refused(400, 10063, "You need a workers.dev subdomain in order to proceed.");
@@ -395,7 +397,7 @@ function scriptApi(state: Cloudflare): Hono {
     return { id: script.version, resources: { script: { etag: script.version } }, startup_time_ms: 1 };
   });
   on("POST", "/scripts/:name/deployments", async (live, { req }, name) => {
-    const script = versions.get((await req.json()).versions[0].version_id);
+    const script = versions.get((await req.json<{ versions: [{ version_id: string }] }>()).versions[0].version_id);
     if (!script) return refused(404, 10209, "The version does not exist");
     const isRollback = earlier.get(name)?.some(({ version }) => version === script.version);
     const changed = isRollback && req.query("force") !== "true" ? changedSecrets(live, script) : [];
@@ -449,7 +451,7 @@ function scriptApi(state: Cloudflare): Hono {
     if (state.isSubdomainNew)
       state.publishedAt.set(`${name}.${state.subdomain}.workers.dev`, Date.now() + PUBLISHED_AFTER_MS);
     state.isSubdomainNew = false;
-    script.isOnWorkersDev = (await req.json()).enabled;
+    script.isOnWorkersDev = (await req.json<{ enabled: boolean }>()).enabled;
     return { enabled: script.isOnWorkersDev, previews_enabled: false };
   });
   on("PUT", "/scripts/:name/schedules", async (_script, { req }) => ({ schedules: await req.json() }));

@@ -48,7 +48,7 @@ export function factsApi({ facts, scripts }: Account): Hono {
   const ok = (result: unknown): Response => Response.json({ success: true, errors: [], messages: [], result });
   const namespaceOf = (script: string): string => `objects-of-${script}`;
   api.post("/stand-in/skip", async ({ req }) => {
-    facts.now += (await req.json()).ms;
+    facts.now += (await req.json<{ ms: number }>()).ms;
     return ok(null);
   });
   api.get("/accounts/:account/workers/durable_objects/namespaces", () =>
@@ -64,7 +64,7 @@ export function factsApi({ facts, scripts }: Account): Hono {
   );
   // This knows one query, and does not parse GraphQL.
   api.post("/graphql", async ({ req }) => {
-    const { query, variables } = await req.json();
+    const { query, variables } = await req.json<{ query: string; variables: Record<string, string> }>();
     const refused = (message: string): Response => Response.json({ data: null, errors: [{ message }] });
     if (!facts.mayReadAnalytics) return refused("not authorized for that account");
     if (!/durableObjectsPeriodicGroups\(.*namespaceId: \$namespace.*objectId.*duration/s.test(query))

@@ -5,7 +5,7 @@ import { Agent, createServer, type IncomingMessage, request, type ServerResponse
 import type { Duplex, Readable, Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import WebSocket, { WebSocketServer } from "ws";
 
 /** The sizes of buffers, windows and length fields on the way. */
@@ -73,11 +73,11 @@ type Of<A> = A extends fc.Arbitrary<infer T> ? T : never;
 export type Exchange = Of<typeof plain | typeof webSocket | typeof upgrade>;
 type Side = "visitor" | "application";
 
-export function generate(seed: number, count: number): Exchange[] {
+export function generate(seed: number, count: number): Promise<Exchange[]> {
   return fc.sample(fc.oneof(plain, plain, plain, plain, plain, webSocket, webSocket, upgrade), {
     seed,
     numRuns: count,
-    unbiased: true,
+    plugins: [fc.unbiased()],
   });
 }
 

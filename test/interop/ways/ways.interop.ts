@@ -19,7 +19,7 @@ import { type Exchange, generate, type Outcome, Player, type Seen } from "./exch
 import { EVENTUALLY, Lab, WAYS, type Way } from "./lab.ts";
 
 const SEED = Number(process.env.SEED ?? 1);
-const EXCHANGES = generate(SEED, Number(process.env.EXCHANGES ?? 200));
+const EXCHANGES = await generate(SEED, Number(process.env.EXCHANGES ?? 200));
 const GENERATED = { id: "generated" };
 const DISTANT = { id: "distant", isGrpc: true };
 const PAGE = readFileSync(join(ROOT, "docs/sites/FIRST-SITE.md"), "utf8").split("\n");

@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EventHeap } from "./event-heap.ts";
 
-test("items come out by time, and equal times in the order they were added", () => {
-  fc.assert(
+test("items come out by time, and equal times in the order they were added", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 20 }), { maxLength: 200 }), (times) => {
       const heap = new EventHeap<number>();
       for (const [index, at] of times.entries()) heap.push(at, index);
@@ -15,8 +15,8 @@ test("items come out by time, and equal times in the order they were added", () 
   );
 });
 
-test("pushes and pops may be mixed: a popped item is never later than one still inside", () => {
-  fc.assert(
+test("pushes and pops may be mixed: a popped item is never later than one still inside", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.integer({ min: 0, max: 1_000 })), { maxLength: 300 }), (script) => {
       const heap = new EventHeap<string>();
       let size = 0;

@@ -46,7 +46,7 @@ async function pump(
   };
   let clock = setTimeout(check, STALL_MS);
   try {
-    for (let bytes = 0, progress = 0, waitedMs = 0; bytes < mostBytes; ) {
+    for (let bytes = 0, progress = 0, waitedMs = 0; bytes < mostBytes;) {
       readingSince = Date.now() - waitedMs;
       const { done, value } = await reader.read();
       if (done && bytes < (length ?? 0)) throw new Error("the body ended before its length");

@@ -1,6 +1,6 @@
 /** Phases 5 to 9, as a Hono app for one prefix of paths. */
 import { type Context, Hono, type Next } from "hono";
-import { routePath } from "hono/route";
+import { matchedRoutes } from "hono/route";
 import { TrieRouter } from "hono/router/trie-router";
 import { requires } from "../filters/auth/index.ts";
 import type { EdgeEnv } from "../filters/edge-env.ts";
@@ -49,8 +49,8 @@ export async function buildApp(
 async function responding(c: Context<EdgeEnv>, next: Next): Promise<void> {
   const startedAt = Date.now();
   await next();
-  // If middleware refused the request, it counts for the last route that matches.
-  const route = [routePath(c), routePath(c, -1)].find((path) => path !== "/*") ?? "none";
+  // The first route that matches has answered, or would have if middleware had not refused the request.
+  const route = matchedRoutes(c).find(({ path }) => path !== "/*")?.path ?? "none";
   const { status, headers, webSocket } = c.res;
   const added = respond(c, { method: c.req.method, route, status, startedAt }, {});
   offerSession(c, added);

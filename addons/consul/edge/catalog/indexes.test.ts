@@ -1,16 +1,16 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Indexes, isIndexOf } from "./indexes.ts";
 
 const NOW = Date.UTC(2026, 5, 1);
 
-test("a query's index rises with each change and never falls, even if the clock stands still or steps back", () => {
+test("a query's index rises with each change and never falls, even if the clock stands still or steps back", async () => {
   const read = fc.record({
     query: fc.constantFrom("a", "b"),
     hash: fc.nat(3),
     laterMs: fc.integer({ min: -20, max: 20 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(read), fc.boolean(), (reads, mayStepBack) => {
       const indexes = new Indexes();
       const last = new Map<string, number>();

@@ -88,7 +88,7 @@ async function* pagesOfHub(call: Call, selection: Selection): AsyncGenerator<rea
   const { api, namespace } = call;
   const { service, ...anyService } = selection;
   const query = { ...selection, namespace, limit: String(PAGE_CLUSTERS) };
-  for (let cursor: string | undefined; ; ) {
+  for (let cursor: string | undefined; ;) {
     const { clusters, next_cursor } = await api.page(listClusters, { query: { ...query, cursor } });
     if (service !== undefined && cursor === undefined && clusters.length === 0 && next_cursor === null) {
       yield* pagesOfHub(call, anyService);

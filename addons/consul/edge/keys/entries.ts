@@ -77,7 +77,7 @@ async function readSessions(call: Call, named: readonly SessionName[]): Promise<
       watched.push({ prefix, matches: (key) => wanted.has(key) });
     } else {
       // Concurrent reads share a subrequest.
-      for (const left = [...wanted]; left.length > 0; )
+      for (const left = [...wanted]; left.length > 0;)
         await Promise.all(
           left.splice(0, READS_AT_ONCE).map(async (key) => (await exists(call, key)) && living.add(key)),
         );

@@ -140,7 +140,7 @@ async function nextChange(
   if (!source.ok) return endedBy(source.problem);
   const changes = source.value;
   done.addEventListener("abort", () => changes.cancel());
-  for (let batch = changes.first; !done.aborted && !batch.told.some(({ key = "" }) => matches(key)); ) {
+  for (let batch = changes.first; !done.aborted && !batch.told.some(({ key = "" }) => matches(key));) {
     const outcome = noteLag(changes.lag());
     if (outcome) return outcome;
     const reply = await changes.next();
@@ -164,7 +164,7 @@ async function nextRelayedChange(
   if (done.aborted) cancel();
   else done.addEventListener("abort", cancel);
   const decoder = new TextDecoder();
-  for (let rest = ""; ; ) {
+  for (let rest = ""; ;) {
     const { value } = await reader.read();
     if (value === undefined) return "unknown";
     const lines = (rest + decoder.decode(value, { stream: true })).split("\n");

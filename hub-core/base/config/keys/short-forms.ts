@@ -71,8 +71,7 @@ export const SHORT_FIELDS = {
 
 export type ShortFormFault = Omit<Contradiction, "expected">;
 export type Expanded =
-  | { readonly ok: true; readonly body: unknown }
-  | { readonly ok: false; readonly faults: readonly ShortFormFault[] };
+  { readonly ok: true; readonly body: unknown } | { readonly ok: false; readonly faults: readonly ShortFormFault[] };
 
 /** Validates only the short forms. The result still needs the validation of a registration. */
 export function withLongForms(body: unknown): Expanded {

@@ -15,7 +15,7 @@ const BLOCK_LINES = 512;
 export function pack(lines: readonly string[], keyOf: KeyOf): Block[] {
   const keys = lines.map(keyOf);
   const blocks: Block[] = [];
-  for (let start = 0; start < lines.length; ) {
+  for (let start = 0; start < lines.length;) {
     let end = start + BLOCK_LINES;
     while (end < lines.length && keys[end] === keys[end - 1]) end++;
     const bytes = deflateSync(strToU8(lines.slice(start, end).join("\n")), { level: 9 });

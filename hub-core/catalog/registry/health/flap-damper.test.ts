@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FLAP_BURST, FlapDamper, SETTLING_CHANGES, SETTLING_MS } from "./flap-damper.ts";
 
@@ -19,8 +19,8 @@ test("REG-35: a cluster that toggles every second publishes at most a burst plus
   expect(changes).toBeGreaterThan(100);
 });
 
-test("REG-35: however it flaps, changes stay within burst + time / window", () => {
-  fc.assert(
+test("REG-35: however it flaps, changes stay within burst + time / window", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.integer({ min: 1, max: 20_000 }), fc.boolean())), (steps) => {
       const damper = new FlapDamper(WINDOW, 0);
       let [now, changes, shown] = [0, 0, true];

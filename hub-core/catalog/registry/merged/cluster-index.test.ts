@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { NO_DECISIONS } from "../../../base/wire/decisions.ts";
 import { endOfLifetime, startOfLifetime } from "../../../base/wire/lifetime.ts";
@@ -41,8 +41,8 @@ test("REG-17: a withdrawal suppresses earlier lifetimes but no current owner", (
   expect(index.winner("x")).toEqual(record("c", next));
 });
 
-test("REG-15: it is a total order", () => {
-  fc.assert(
+test("REG-15: it is a total order", async () => {
+  await fc.assert(
     fc.property(claim, claim, claim, (a, b, c) => {
       if (a.origin !== b.origin) expect(beats(a, b)).toBe(!beats(b, a));
       if (beats(a, b) && beats(b, c)) expect(beats(a, c)).toBe(true);
@@ -50,9 +50,9 @@ test("REG-15: it is a total order", () => {
   );
 });
 
-test("REG-15: the winner, its owner's list and what is lost equal a search of all claims, after every change", () => {
+test("REG-15: the winner, its owner's list and what is lost equal a search of all claims, after every change", async () => {
   const change = fc.tuple(claim, fc.boolean());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), (changes) => {
       const index = new ClusterIndex("self", () => false);
       const held = new Map<string, Claim>();

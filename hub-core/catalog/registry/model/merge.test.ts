@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   decisionsIn,
@@ -55,8 +55,8 @@ const entry: fc.Arbitrary<Entry> = fc
   .map((all) => new Map(all));
 const RUNS = { numRuns: 2_000 };
 
-test("REG-15: the merge is commutative, and so is the choice of the namespace", () => {
-  fc.assert(
+test("REG-15: the merge is commutative, and so is the choice of the namespace", async () => {
+  await fc.assert(
     fc.property(entry, entry, (a, b) => {
       expect(merge(a, b)).toEqual(merge(b, a));
       expect(holderOf(merge(a, b))).toBe(holderOf(merge(b, a)));
@@ -65,8 +65,8 @@ test("REG-15: the merge is commutative, and so is the choice of the namespace", 
   );
 });
 
-test("REG-15: the merge is associative", () => {
-  fc.assert(
+test("REG-15: the merge is associative", async () => {
+  await fc.assert(
     fc.property(entry, entry, entry, (a, b, c) => {
       expect(merge(merge(a, b), c)).toEqual(merge(a, merge(b, c)));
     }),
@@ -74,8 +74,8 @@ test("REG-15: the merge is associative", () => {
   );
 });
 
-test("REG-15: the merge is idempotent", () => {
-  fc.assert(
+test("REG-15: the merge is idempotent", async () => {
+  await fc.assert(
     fc.property(entry, entry, (a, b) => {
       expect(merge(a, a)).toEqual(a);
       expect(merge(merge(a, b), b)).toEqual(merge(a, b));
@@ -84,8 +84,8 @@ test("REG-15: the merge is idempotent", () => {
   );
 });
 
-test("REG-15: a new stamp wins its register and changes no other, however far the clock is behind", () => {
-  fc.assert(
+test("REG-15: a new stamp wins its register and changes no other, however far the clock is behind", async () => {
+  await fc.assert(
     fc.property(entry, fc.boolean(), (known, isOn) => {
       const before = known.get("shop") ?? EMPTY;
       const drain = { at: stampAfter(known, 0), isOn };
@@ -95,8 +95,8 @@ test("REG-15: a new stamp wins its register and changes no other, however far th
   );
 });
 
-test("REG-16: a record carries the other namespaces' removals, and ends none of their registrations", () => {
-  fc.assert(
+test("REG-16: a record carries the other namespaces' removals, and ends none of their registrations", async () => {
+  await fc.assert(
     fc.property(entry, (known) => {
       const carried = entryOf("shop", decisionsIn(known, "shop"));
       for (const [namespace, { claim }] of known) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { HubIdentity } from "../../../base/types.ts";
@@ -86,8 +86,8 @@ function view({ catalog, store }: ReturnType<typeof replica>) {
   };
 }
 
-test("REG-2, REG-5: the same records in any order and repeated give the same view, vector and digest", () => {
-  fc.assert(
+test("REG-2, REG-5: the same records in any order and repeated give the same view, vector and digest", async () => {
+  await fc.assert(
     fc.property(shuffledTwice, ([, first, second]) => {
       const [a, b] = [replica(), replica()];
       for (const r of first) a.store.apply(r, "peer", NOW);
@@ -97,9 +97,9 @@ test("REG-2, REG-5: the same records in any order and repeated give the same vie
   );
 });
 
-test("REG-2: two replicas with different halves converge by exchanging what differs", () => {
-  fc.assert(
-    fc.property(logs, fc.infiniteStream(fc.boolean()), (all, coin) => {
+test("REG-2: two replicas with different halves converge by exchanging what differs", async () => {
+  await fc.assert(
+    fc.property(logs, fc.iterator(fc.boolean(), { minLength: Infinity }), (all, coin) => {
       const [a, b] = [replica(), replica()];
       for (const r of all) (coin.next().value ? a : b).store.apply(r, "peer", NOW);
       // The origins are alive: they can vouch for their whole logs.
@@ -115,8 +115,8 @@ test("REG-2: two replicas with different halves converge by exchanging what diff
   );
 });
 
-test("REG-1: no key ever goes back to an older number", () => {
-  fc.assert(
+test("REG-1: no key ever goes back to an older number", async () => {
+  await fc.assert(
     fc.property(shuffledTwice, ([, first]) => {
       const { store } = replica();
       const newest = new Map<string, number>();
@@ -301,14 +301,14 @@ test("REG-12: a hub never accepts its own records from a peer, and reports unkno
   expect(echoes.map(({ seq }) => seq)).toEqual([9]);
 });
 
-test("REG-16: a tombstoned id is not brought back by a record of its incarnation or older, in any order", () => {
+test("REG-16: a tombstoned id is not brought back by a record of its incarnation or older, in any order", async () => {
   const claims = [
     rumor("a", 1, cluster("x", 1)),
     rumor("a", 2, cluster("x", 2)),
     rumor("b", 1, tombstone("x", 3)),
     rumor("c", 1, cluster("x", 3)),
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray([...claims, ...claims], { minLength: 8 }), (order) => {
       const { store, catalog } = replica();
       let buried = false;
@@ -323,8 +323,8 @@ test("REG-16: a tombstoned id is not brought back by a record of its incarnation
   );
 });
 
-test("REG-18: the service index equals a search of all records", () => {
-  fc.assert(
+test("REG-18: the service index equals a search of all records", async () => {
+  await fc.assert(
     fc.property(shuffledTwice, ([, order]) => {
       const { store, catalog } = replica();
       for (const r of order) store.apply(r, "p", NOW);

@@ -18,7 +18,7 @@ test("a page of large records ends early, and the next one continues it", () => 
   for (const clusterId of ids)
     catalog.changed("h", recordKeys.cluster(clusterId), clusterRecord({ clusterId, metadata }), 0);
   const pages: string[][] = [];
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const reply = listClusters(catalog, self, { limit: 1_000, cursor }, 0);
     if (!reply.ok) throw new Error(reply.problem.detail);
     pages.push(reply.value.clusters.map(({ cluster_id }) => cluster_id));

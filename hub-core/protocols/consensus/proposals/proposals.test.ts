@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SMALL_VALUE_BYTES } from "../../../base/wire/log.ts";
 import { briefly, inside, put } from "../../state/strong/operations.test-helper.ts";
@@ -132,13 +132,13 @@ test("VOTE-8: a voter votes once, for itself, and only while the proposal is pen
   expect(briefly(cast(log, "p", "stranger", "yes"))).toBe("403 not_a_voter");
 });
 
-test("VOTE-9: the outcome does not depend on the order or duplication of votes", () => {
+test("VOTE-9: the outcome does not depend on the order or duplication of votes", async () => {
   const votes = fc.tuple(
     ...["a", "b", "c", "d", "e"].map((hub) =>
       fc.record({ hub: fc.constant(hub), what: fc.constantFrom("yes" as const, "no" as const) }),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       votes.chain((all) =>
         fc.tuple(fc.shuffledSubarray(all, { minLength: 5 }), fc.array(fc.constantFrom(...all), { maxLength: 5 })),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { requiredVotes } from "../../../base/voting/required-votes.ts";
 import type { Electorate } from "./proposal.ts";
@@ -21,8 +21,8 @@ const votes = fc
     ),
   );
 
-test("VOTE-5, VOTE-6: the tally matches a naive count of each voter set", () => {
-  fc.assert(
+test("VOTE-5, VOTE-6: the tally matches a naive count of each voter set", async () => {
+  await fc.assert(
     fc.property(electorate, votes, (who, cast) => {
       const sets = who.outgoing ? [who.voters, who.outgoing] : [who.voters];
       const count = (set: readonly string[], vote: string) =>
@@ -36,8 +36,8 @@ test("VOTE-5, VOTE-6: the tally matches a naive count of each voter set", () => 
   );
 });
 
-test("VOTE-9: votes may come in any order, and once decided more votes change nothing", () => {
-  fc.assert(
+test("VOTE-9: votes may come in any order, and once decided more votes change nothing", async () => {
+  await fc.assert(
     fc.property(
       electorate,
       votes.chain((cast) => fc.tuple(fc.constant(cast), fc.shuffledSubarray(cast, { minLength: cast.length }))),

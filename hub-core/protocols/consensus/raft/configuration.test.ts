@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { requiredVotes } from "../../../base/voting/required-votes.ts";
 import { votersOf } from "../consensus.test-helper.ts";
@@ -29,9 +29,9 @@ test("RAFT-21: a joint configuration reports the voter set with the smaller marg
   expect(quorumView(configuration, among(["a", "b", "c"]))).toEqual({ have: 1, need: 2 });
 });
 
-test("RAFT-21: every commit quorum intersects every majority, and both ways of counting agree", () => {
+test("RAFT-21: every commit quorum intersects every majority, and both ways of counting agree", async () => {
   const subset = fc.subarray(SEVEN);
-  fc.assert(
+  await fc.assert(
     fc.property(subset, subset, fc.integer({ min: 0, max: 1_000_000 }), (stored, elected, threshold) => {
       const configuration = votersOf(SEVEN, { threshold });
       const commits = isCommitQuorum(configuration, among(stored));

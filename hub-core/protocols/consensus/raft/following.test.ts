@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { encodeSnapshot } from "../../../base/wire/log.ts";
 import { emptyEntry, entryOf, votersOf } from "../consensus.test-helper.ts";
@@ -113,9 +113,9 @@ test("RAFT-15, RAFT-34: after compaction, an old append is acknowledged with the
   expect([across, actor.terms]).toMatchObject([[{ match: 5 }], [1, 8]]);
 });
 
-test("RAFT-15: with reordered and duplicated messages, the match index is correct and the logs converge", () => {
+test("RAFT-15: with reordered and duplicated messages, the match index is correct and the logs converge", async () => {
   const step = fc.record({ which: fc.nat(), to: fc.constantFrom("follower", "leader", "time"), keep: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const leader = Actor.leading(LEADER, { ...THREE, terms: FIGURE_7, term: 7 }, ["c"]);
       const actor = follower([1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3, 3, 3], 3);
@@ -234,7 +234,7 @@ test("RAFT-20: an append that conflicts with committed entries is ignored", () =
   expect(actor.out.logged).toContain("consensus_committed_contradicted");
 });
 
-test("RAFT-20: arbitrary numbers from a peer never throw or change committed entries", () => {
+test("RAFT-20: arbitrary numbers from a peer never throw or change committed entries", async () => {
   const number = fc.oneof(fc.nat({ max: 12 }), fc.constant(Number.MAX_SAFE_INTEGER));
   const entries = fc.array(
     fc.oneof(
@@ -281,7 +281,7 @@ test("RAFT-20: arbitrary numbers from a peer never throw or change committed ent
     by: fc.constantFrom("b", "c", "x"),
     ms: fc.nat({ max: 1_500 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.boolean(), fc.array(said, { maxLength: 40 }), (leads, sayings) => {
       const setup = { ...THREE, terms: [1, 1, 2], term: 2 };
       const actor = leads ? Actor.leading("a", setup, ["b"]) : Actor.with("a", setup);

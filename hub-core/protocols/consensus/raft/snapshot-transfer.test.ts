@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SNAPSHOT_PART_BYTES } from "../../../base/wire/consensus-messages.ts";
 import { SnapshotAssembly, SnapshotTransfer } from "./snapshot-transfer.ts";
@@ -58,14 +58,14 @@ test("RAFT-20: an acknowledgement beyond the snapshot's size is ignored", () => 
   expect(transfer.next()).toEqual([]);
 });
 
-test("RAFT-33: a snapshot arrives intact despite loss, duplication, reordering and restarts", () => {
+test("RAFT-33: a snapshot arrives intact despite loss, duplication, reordering and restarts", async () => {
   const event = fc.record({
     lose: fc.boolean(),
     twice: fc.boolean(),
     reverse: fc.boolean(),
     anew: fc.integer({ max: 7, min: 0 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 30 }), (events) => {
       const transfer = new SnapshotTransfer(9, 2, bytes);
       let assembly = new SnapshotAssembly();

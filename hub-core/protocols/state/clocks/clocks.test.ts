@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { CausalContext } from "./causal-context.ts";
 import { actorOf, compareDots, type Dot, dotKey, hubOf, readDot } from "./dot.ts";
@@ -6,8 +6,8 @@ import { HybridLogicalClock, millisOf, stampAt } from "./hybrid-logical-clock.ts
 
 const dots = fc.array(fc.record({ actor: fc.constantFrom("a~1", "b~2"), stamp: fc.integer({ min: 1, max: 8 }) }));
 
-test("STATE-9: a stamp is above every one issued or seen, and follows the wall clock when that goes ahead", () => {
-  fc.assert(
+test("STATE-9: a stamp is above every one issued or seen, and follows the wall clock when that goes ahead", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(50), fc.option(fc.nat(100_000)))), (events) => {
       const clock = new HybridLogicalClock();
       let highest = 0;
@@ -39,8 +39,8 @@ test("STATE-9: thousands of writes in one millisecond have stamps of their own",
   expect(clock.aheadOf(1_000)).toBeLessThan(10);
 });
 
-test("STATE-3: a context holds exactly what was put in, and covers exactly what it holds", () => {
-  fc.assert(
+test("STATE-3: a context holds exactly what was put in, and covers exactly what it holds", async () => {
+  await fc.assert(
     fc.property(dots, dots, fc.integer({ min: 0, max: 8 }), (some, others, upTo) => {
       const a = new CausalContext([["a~1", upTo]], some);
       const b = new CausalContext([], others);

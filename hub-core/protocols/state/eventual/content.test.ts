@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseExactly } from "../../../base/json/exact-json.ts";
 import type { EventualContent, EventualOp } from "../requests.ts";
@@ -35,7 +35,7 @@ const op = fc.oneof(
 ) as fc.Arbitrary<EventualOp>;
 const history = fc.array(fc.record({ hub: fc.constantFrom(...HUBS), op, spreads: fc.boolean() }), { maxLength: 12 });
 
-test("STATE-40: a restored key reads like the original, whatever it replaces and however many hubs restore it", () => {
+test("STATE-40: a restored key reads like the original, whatever it replaces and however many hubs restore it", async () => {
   const worldAfter = (steps: readonly { hub: string; op: EventualOp; spreads: boolean }[]): StateWorld => {
     const world = new StateWorld(HUBS, { strategies: [{ prefix: "", strategy: "multi_value" }] });
     for (const step of steps) {
@@ -46,7 +46,7 @@ test("STATE-40: a restored key reads like the original, whatever it replaces and
     world.spread();
     return world;
   };
-  fc.assert(
+  await fc.assert(
     fc.property(history, history, fc.subarray(HUBS, { minLength: 1 }), (before, replaced, restorers) => {
       const original = worldAfter(before);
       const keys = exported(original, "a");

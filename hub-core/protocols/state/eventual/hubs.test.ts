@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Rumor } from "../../../base/wire/catalog.ts";
 import { StateWorld } from "./world.test-helper.ts";
@@ -7,35 +7,39 @@ const MINUTE = 60_000;
 const DAY = 86_400_000;
 const three = () => new StateWorld(["a", "b", "c"]);
 
-test("STATE-3: reordered, repeated and relayed contributions give the same keys everywhere", () => {
+test("STATE-3: reordered, repeated and relayed contributions give the same keys everywhere", async () => {
   const ids = ["a", "b", "c"];
   const step = fc.record({
     hub: fc.constantFrom(...ids),
     what: fc.constantFrom("count", "add", "drop", "set", "remove", "spread"),
     which: fc.nat(1),
   });
-  fc.assert(
-    fc.property(fc.array(step, { maxLength: 30 }), fc.infiniteStream(fc.nat(1_000)), (steps, dice) => {
-      const world = three();
-      const shuffle = (rumors: Rumor[]): Rumor[] => {
-        const some = rumors.filter(() => (dice.next().value as number) % 3 > 0);
-        return [...some, ...some].sort(() => (dice.next().value as number) - 500);
-      };
-      for (const { hub, what, which } of steps) {
-        world.now += 1;
-        if (what === "count") world.count(hub, "n", which + 1);
-        else if (what === "add") world.add(hub, "s", String(which));
-        else if (what === "drop") world.put(hub, "s", { type: "set", op: "remove", value: String(which) });
-        else if (what === "set") world.put(hub, "x", { type: "lww", op: "set", value: which });
-        else if (what === "remove") world.remove(hub, ["n", "s"][which] as string);
-        else world.spread(shuffle);
-      }
-      world.spread();
-      world.spread();
-      const [a, b, c] = ids.map((id) => world.node(id).state.fingerprints());
-      expect(b).toEqual(a);
-      expect(c).toEqual(a);
-    }),
+  await fc.assert(
+    fc.property(
+      fc.array(step, { maxLength: 30 }),
+      fc.iterator(fc.nat(1_000), { minLength: Infinity }),
+      (steps, dice) => {
+        const world = three();
+        const shuffle = (rumors: Rumor[]): Rumor[] => {
+          const some = rumors.filter(() => (dice.next().value as number) % 3 > 0);
+          return [...some, ...some].sort(() => (dice.next().value as number) - 500);
+        };
+        for (const { hub, what, which } of steps) {
+          world.now += 1;
+          if (what === "count") world.count(hub, "n", which + 1);
+          else if (what === "add") world.add(hub, "s", String(which));
+          else if (what === "drop") world.put(hub, "s", { type: "set", op: "remove", value: String(which) });
+          else if (what === "set") world.put(hub, "x", { type: "lww", op: "set", value: which });
+          else if (what === "remove") world.remove(hub, ["n", "s"][which] as string);
+          else world.spread(shuffle);
+        }
+        world.spread();
+        world.spread();
+        const [a, b, c] = ids.map((id) => world.node(id).state.fingerprints());
+        expect(b).toEqual(a);
+        expect(c).toEqual(a);
+      },
+    ),
     { numRuns: 200 },
   );
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { recordKeys } from "../../../base/wire/catalog.ts";
 import { CausalContext } from "../clocks/causal-context.ts";
@@ -111,7 +111,7 @@ test("STATE-41: a map that an older build has filled works again, and keeps what
   expect(world.values("jobs")).toEqual(Array(3).fill({ [job(100)]: 1, kept: 1 }));
 });
 
-test("STATE-41: hubs that prune end with the same values as hubs that do not, after partitions and restarts", () => {
+test("STATE-41: hubs that prune end with the same values as hubs that do not, after partitions and restarts", async () => {
   const hubs = ["a", "b", "c"];
   const action = fc.constantFrom("count", "count", "remove", "remove", "run", "cut", "restart");
   const script = fc.array(fc.tuple(action, fc.constantFrom(...hubs), fc.nat(6)), { minLength: 30, maxLength: 40 });
@@ -135,6 +135,6 @@ test("STATE-41: hubs that prune end with the same values as hubs that do not, af
     expect(new Set(hubs.map((hub) => pruning.read(hub, "jobs")?.version)).size).toBe(1);
     saved += listStored(older).length - listStored(pruning).length;
   });
-  fc.assert(property, { numRuns: 8 });
+  await fc.assert(property, { numRuns: 8 });
   expect(saved).toBeGreaterThan(0);
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Reader, Writer } from "../../../base/wire/bytes.ts";
 import type { KeyValueOperation } from "../../../base/wire/key-values.ts";
@@ -14,8 +14,8 @@ const bytesOf = (keys: StrongKeyValues): Uint8Array => {
   return writer.finish();
 };
 
-test("STRONG-1, STRONG-4: keys, versions, tokens and revision match the reference model for any operations", () => {
-  fc.assert(
+test("STRONG-1, STRONG-4: keys, versions, tokens and revision match the reference model for any operations", async () => {
+  await fc.assert(
     fc.property(steps, (all) => {
       const keys = new StrongKeyValues("global");
       const model = new Model();

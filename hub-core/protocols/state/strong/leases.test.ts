@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { StrongKeyValues } from "./key-values.ts";
 import { FIRST_MAX_LEASES, MAX_LEASE_MS } from "./limits.ts";
@@ -110,8 +110,8 @@ test("STRONG-10: each holder of a key has a higher fencing token than the one be
   expect(tokens).toEqual([1, 3, 4, 7]);
 });
 
-test("STRONG-10: a key's fencing token never decreases and changes with every new holder", () => {
-  fc.assert(
+test("STRONG-10: a key's fencing token never decreases and changes with every new holder", async () => {
+  await fc.assert(
     fc.property(fc.array(keyValueOperation, { maxLength: 80 }), (operations) => {
       const keys = new StrongKeyValues("global");
       const last = new Map<string, { token: number; holder: string }>();

@@ -1,5 +1,5 @@
 /** A minimal reference model of strong keys, for model-based tests. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { KeyValueOperation } from "../../../base/wire/key-values.ts";
 import type { KeyWrite } from "./key-space.ts";
 import { MAX_LEASE_MS, MIN_LEASE_MS } from "./limits.ts";

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ChangeAnswer } from "../../../base/wire/key-values.ts";
 import { SMALL_VALUE_BYTES } from "../../../base/wire/log.ts";
@@ -10,7 +10,7 @@ import { briefly, del, grant, inside, put, START } from "./operations.test-helpe
 /** Follows a watch to its end, page by page. */
 function follow(keys: StrongKeyValues, since: number, limit: number, prefix = ""): ChangeAnswer[] {
   const all: ChangeAnswer[] = [];
-  for (let from = since; ; ) {
+  for (let from = since; ;) {
     const { changes, revision } = inside(keys.changes({ prefix, since: from, limit }));
     all.push(...changes);
     if (revision === from) return all;
@@ -20,8 +20,8 @@ function follow(keys: StrongKeyValues, since: number, limit: number, prefix = ""
 
 const listOf = (keys: StrongKeyValues): unknown[] => inside(keys.list({ prefix: "", limit: 1_000 })).keys;
 
-test("STRONG-6: replaying the changes after any revision, in pages of any size, gives the current state", () => {
-  fc.assert(
+test("STRONG-6: replaying the changes after any revision, in pages of any size, gives the current state", async () => {
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 5 }), (all, limit) => {
       const keys = new StrongKeyValues("global");
       const listed = new Map<number, unknown[]>([[0, []]]);

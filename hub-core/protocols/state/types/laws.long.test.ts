@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { covers, EMPTY, join, type KeyState } from "./key-state.ts";
 import { ACTORS, content, joined, OPERATIONS, type Operation, play, portrait, steps } from "./replicas.test-helper.ts";
@@ -13,8 +13,8 @@ const TYPES: readonly (readonly [string, readonly Operation[]])[] = [
 ];
 const RUNS = { numRuns: 300 };
 
-test.each(TYPES)("STATE-1: join is commutative, associative and idempotent: %s", (_, operations) => {
-  fc.assert(
+test.each(TYPES)("STATE-1: join is commutative, associative and idempotent: %s", async (_, operations) => {
+  await fc.assert(
     fc.property(steps(operations), steps(operations), (one, two) => {
       const [a, b, c] = play([...one, ...two]).states as [KeyState, KeyState, KeyState];
       expect(portrait(join(a, b))).toEqual(portrait(join(b, a)));
@@ -27,9 +27,9 @@ test.each(TYPES)("STATE-1: join is commutative, associative and idempotent: %s",
   );
 });
 
-test.each(TYPES)("STATE-1: the join laws also hold for deltas: %s", (_, operations) => {
-  fc.assert(
-    fc.property(steps(operations), fc.infiniteStream(fc.nat(2)), (script, dealt) => {
+test.each(TYPES)("STATE-1: the join laws also hold for deltas: %s", async (_, operations) => {
+  await fc.assert(
+    fc.property(steps(operations), fc.iterator(fc.nat(2), { minLength: Infinity }), (script, dealt) => {
       const hands: KeyState[][] = [[], [], []];
       for (const delta of play(script).deltas) hands[dealt.next().value as number]?.push(delta);
       const [a, b, c] = hands.map(joined) as [KeyState, KeyState, KeyState];
@@ -43,8 +43,8 @@ test.each(TYPES)("STATE-1: the join laws also hold for deltas: %s", (_, operatio
 
 test.each(TYPES)(
   "STATE-2: deltas in any order, some of them twice, give what whole states give: %s",
-  (_, operations) => {
-    fc.assert(
+  async (_, operations) => {
+    await fc.assert(
       fc.property(
         steps(operations).chain((script) => {
           const { deltas } = play(script);
@@ -67,9 +67,9 @@ test.each(TYPES)(
 
 test.each(TYPES)(
   "STATE-2: delaying deltas and mixing them with full states gives the same result: %s",
-  (_, operations) => {
-    fc.assert(
-      fc.property(steps(operations), fc.infiniteStream(fc.boolean()), (script, coin) => {
+  async (_, operations) => {
+    await fc.assert(
+      fc.property(steps(operations), fc.iterator(fc.boolean(), { minLength: Infinity }), (script, coin) => {
         const { states, deltas } = play(script);
         const early = deltas.filter(() => coin.next().value);
         const whole = joined(states);
@@ -81,39 +81,45 @@ test.each(TYPES)(
   },
 );
 
-test.each(TYPES)("STATE-3: joining each writer's newest contribution gives the full state: %s", (_, operations) => {
-  fc.assert(
-    fc.property(steps(operations), (script) => {
-      const { states, contributions } = play(script);
-      const newest = ACTORS.flatMap((__, replica) =>
-        contributions.filter((each) => each.replica === replica).slice(-1),
-      );
-      expect(content(joined(newest.map(({ state }) => state)))).toEqual(content(joined(states)));
-      for (const { replica, state } of contributions) {
-        const later = newest.find((each) => each.replica === replica)?.state ?? EMPTY;
-        expect(covers(later, state)).toBe(true);
-      }
-    }),
-    RUNS,
-  );
-});
+test.each(TYPES)(
+  "STATE-3: joining each writer's newest contribution gives the full state: %s",
+  async (_, operations) => {
+    await fc.assert(
+      fc.property(steps(operations), (script) => {
+        const { states, contributions } = play(script);
+        const newest = ACTORS.flatMap((__, replica) =>
+          contributions.filter((each) => each.replica === replica).slice(-1),
+        );
+        expect(content(joined(newest.map(({ state }) => state)))).toEqual(content(joined(states)));
+        for (const { replica, state } of contributions) {
+          const later = newest.find((each) => each.replica === replica)?.state ?? EMPTY;
+          expect(covers(later, state)).toBe(true);
+        }
+      }),
+      RUNS,
+    );
+  },
+);
 
-test.each(TYPES)("STATE-1: one state covers another exactly when joining it changes nothing: %s", (_, operations) => {
-  fc.assert(
-    fc.property(steps(operations), fc.nat(2), fc.nat(2), (script, i, k) => {
-      const { states } = play(script);
-      const [a, b] = [states[i] as KeyState, states[k] as KeyState];
-      const same = JSON.stringify(portrait(join(a, b))) === JSON.stringify(portrait(a));
-      expect(covers(a, b)).toBe(same);
-    }),
-    RUNS,
-  );
-});
+test.each(TYPES)(
+  "STATE-1: one state covers another exactly when joining it changes nothing: %s",
+  async (_, operations) => {
+    await fc.assert(
+      fc.property(steps(operations), fc.nat(2), fc.nat(2), (script, i, k) => {
+        const { states } = play(script);
+        const [a, b] = [states[i] as KeyState, states[k] as KeyState];
+        const same = JSON.stringify(portrait(join(a, b))) === JSON.stringify(portrait(a));
+        expect(covers(a, b)).toBe(same);
+      }),
+      RUNS,
+    );
+  },
+);
 
 test.each(TYPES)(
   "STATE-2: a replica converges with two peers that relay the same writes in different orders: %s",
-  (_, operations) => {
-    fc.assert(
+  async (_, operations) => {
+    await fc.assert(
       fc.property(
         steps(operations).chain((script) => {
           const { deltas } = play(script);

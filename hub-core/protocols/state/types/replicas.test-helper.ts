@@ -1,5 +1,5 @@
 /** Generates random histories of writes and merges on three replicas, for testing the CRDT laws. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Actor, Dot } from "../clocks/dot.ts";
 import { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
 import { add, remove } from "./add-wins-set.ts";

@@ -154,7 +154,7 @@ class Spell {
 }
 
 async function waitFor(timeoutMs: number, outcome: string, find: () => Promise<Obstacle | null>): Promise<void> {
-  for (let waitedMs = 0; ; ) {
+  for (let waitedMs = 0; ;) {
     const askedAt = performance.now();
     const obstacle = await find();
     if (!obstacle) return endSteps();

@@ -73,7 +73,7 @@ async function follow(target: Target, options: AuditOptions, first: AuditPage): 
   let told = new Map<string, string>();
   const gone = new AbortController();
   process.stdout.once("error", () => gone.abort());
-  for (let page = first; !gone.signal.aborted; ) {
+  for (let page = first; !gone.signal.aborted;) {
     const now = new Map(page.entries.map((entry) => [entry.audit_id, JSON.stringify(entry)]));
     for (const entry of page.entries.toReversed())
       if (told.get(entry.audit_id) !== now.get(entry.audit_id)) printLine(options.json, entry, () => lineOf(entry));

@@ -170,9 +170,10 @@ async function refuseErasing(file: string, secret: Secret | null): Promise<void>
 /** Adds each region that it skips to `unreachable`, with the reason. */
 async function* documentsOf(target: Target, unreachable: Map<string, string>): AsyncGenerator<BackupDocument> {
   const take = (json: InputOf<EdgeApi["admin"]["backup"]["$post"]>["json"]): Promise<BackupDocument> =>
+    // Hono's types reduce an object that allows further keys to any JSON value.
     callOk(target, ({ admin }) => admin.backup.$post({ json }), {
       timeoutMs: GROUP_WITHIN_MS,
-    }) as Promise<BackupDocument>;
+    }) as Promise<unknown> as Promise<BackupDocument>;
   // An older build rejects `sections`. A backup of its strong keys is still worth having before an update.
   const current = await nullOn("invalid_request", take({ groups: [], sections: [] }));
   const { federation_groups: groups } = current ?? (await take({ groups: [] }));

@@ -1,5 +1,3 @@
-/** The part of `mpreg deploy` that concerns the gateway. It comes first, because the other scripts have a binding to it. */
-import { GATEWAY_ENTRY } from "../../../base/layout.ts";
 import { PEER_KEY } from "../../../deploy/deployable.ts";
 import { deployedGateway, type GatewayScript, prepareGateway, TUNNELS } from "../../../deploy/gateway-script.ts";
 import { secretValues } from "../../../deploy/secrets.ts";
@@ -21,7 +19,7 @@ export async function gatewayDryRun({
   tool,
 }: SiteDeployment): Promise<{ script: string; upload: string } | null> {
   const script = await prepareGateway(federation, tool);
-  return script && { script: script.name, upload: await uploadSize(script.tool, TUNNELS, GATEWAY_ENTRY) };
+  return script && { script: script.name, upload: await uploadSize(script.tool, TUNNELS) };
 }
 
 /** Returns null if the gateway stays as it is. A deployment of some regions or of the sites only creates a missing one. */

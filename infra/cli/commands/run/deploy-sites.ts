@@ -2,7 +2,6 @@
 import type { Federation } from "../../../../hub-core/base/config/index.ts";
 import type { DnsHost } from "../../../../hub-core/sites/dns/answers.ts";
 import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
-import { SITE_ENTRY } from "../../../base/layout.ts";
 import { counted } from "../../../base/plural.ts";
 import { type Account, hasPaidPlan } from "../../../deploy/account.ts";
 import { type Claim, domainsOf, forgetReplaced, mayBeInUse, recordText, replacedFile } from "../../../deploy/claims.ts";
@@ -63,7 +62,7 @@ export async function siteDryRun({
   const script = await prepareSiteScript(federation, tool);
   const hosts = sites?.hosts ?? [];
   await writeSiteConfig(script, hosts, true);
-  return { script: script.name, hosts, upload: await uploadSize(script.tool, SITES, SITE_ENTRY) };
+  return { script: script.name, hosts, upload: await uploadSize(script.tool, SITES) };
 }
 
 /** Returns null if the site script stays as it is. Fails if the step needs a key that the environment lacks. */

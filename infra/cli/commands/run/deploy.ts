@@ -59,7 +59,7 @@ import { takeOverHosts } from "../../../deploy/take-over.ts";
 import { uploadSize } from "../../../deploy/upload-size.ts";
 import { recordKeys } from "../../../deploy/uploaded-secrets.ts";
 import { type Workspace, writeWorkspace } from "../../../deploy/workspace.ts";
-import { nodeObstacle, type Wrangler } from "../../../deploy/wrangler.ts";
+import type { Wrangler } from "../../../deploy/wrangler.ts";
 import { confirm } from "../../confirm.ts";
 import { guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
@@ -171,7 +171,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
     ...(sites?.warnings ?? []),
   ])
     progress(wrapped(`warning: ${warning}`, "  "));
-  const others = [...(sites?.obstacles ?? []), nodeObstacle()].filter((each) => each !== null);
+  const others = sites?.obstacles ?? [];
   if (options.dryRun) return dryRun({ ...deployable, obstacles: [...deployable.obstacles, ...others] }, sites, options);
 
   const adopts = project !== undefined && deployable.federation.regions.some(({ url }) => url === null);

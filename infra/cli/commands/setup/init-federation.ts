@@ -24,7 +24,6 @@ import {
   writeRepositoryFiles,
 } from "../../../deploy/repository-files.ts";
 import { BINDING, bindingText, type WorkerBinding, withBinding } from "../../../deploy/worker-binding.ts";
-import { nodeObstacle } from "../../../deploy/wrangler.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { hideProjectSecrets } from "../../hide-secrets.ts";
 import { print, progress } from "../../output.ts";
@@ -243,8 +242,6 @@ function bindingChanges(config: WorkerConfig, binding: WorkerBinding, scripts: r
 }
 
 async function warnOfTools(): Promise<void> {
-  const obstacle = nodeObstacle();
-  if (obstacle) progress(`warning: the next steps need ${obstacle}`);
   const project = await readDisposableJson<Record<string, { readonly mpreg?: string } | undefined>>("package.json");
   const [, tarball] =
     /^file:((?:\.\.)?\/.*\.tgz)$/.exec(project?.dependencies?.mpreg ?? project?.devDependencies?.mpreg ?? "") ?? [];

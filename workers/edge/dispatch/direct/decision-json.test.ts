@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { onItsSide } from "../../../../hub-core/catalog/routing/index.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../../../hub-core/catalog/routing/testing/memory-catalog.ts";
@@ -24,11 +24,11 @@ const asked = fc.record({
   explain: fc.boolean(),
 });
 
-test("a decision with shared parts has the same JSON as one that a fresh router makes", () => {
+test("a decision with shared parts has the same JSON as one that a fresh router makes", async () => {
   const seen = new Set<string>();
   const clusters = fc.array(cluster, { minLength: 3, maxLength: 5 });
   const questions = fc.array(asked, { minLength: 30, maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(clusters, questions, fc.boolean(), (clusters, questions, isSplit) => {
       const catalog = new MemoryCatalog().putHub(hubView({ hubId: "hub", at: HERE }));
       for (const [i, { longitude, demand, version, endpoints: length }] of clusters.entries()) {

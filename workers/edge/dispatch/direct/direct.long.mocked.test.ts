@@ -1,6 +1,6 @@
 /** Sends the same requests through the direct path and the full path, and compares everything that they cause. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SignJWT } from "jose";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { Env } from "../../../../durable-objects/deployment/index.ts";
@@ -213,7 +213,7 @@ test("a route has the same response, metrics and effects on both paths", async (
   const [open, closed] = [await loaded(edge()), await loaded(edge(""))];
   let directSuccesses = 0;
   await fc.assert(
-    fc.asyncProperty(routes, clients, fc.boolean(), async ({ path, ...sent }, client, isOpen) => {
+    fc.property(routes, clients, fc.boolean(), async ({ path, ...sent }, client, isOpen) => {
       const { isDirect, status } = await seenOnBothPaths(isOpen ? open : closed, path, { ...client, ...sent });
       if (isDirect && status < 300) directSuccesses += 1;
     }),
@@ -244,7 +244,7 @@ test("a key has the same response, metrics and effects on both paths", async () 
   const env = await loaded(edge());
   const directSuccesses = new Set<string>();
   await fc.assert(
-    fc.asyncProperty(keys, clients, async ({ path, query, conditions, sent }, client) => {
+    fc.property(keys, clients, async ({ path, query, conditions, sent }, client) => {
       const headers = { ...client.headers, ...conditions };
       const usual = await seenOnBothPaths(env, `/api/state/${path}${query}`, { ...client, ...sent, headers });
       if (usual.isDirect && usual.status < 300) directSuccesses.add(sent.method);
@@ -278,7 +278,7 @@ test("a proxied request has the same response, metrics and effects on both paths
     routing: mostly<Record<string, string>>({}, { "x-mpreg-tags": "gpu" }, { "x-mpreg-strategy": "furthest" }),
   });
   await fc.assert(
-    fc.asyncProperty(proxied, clients, fc.boolean(), async ({ path, sent, routing }, client, isOpen) => {
+    fc.property(proxied, clients, fc.boolean(), async ({ path, sent, routing }, client, isOpen) => {
       // The sticky key makes both paths choose the same cluster.
       const headers = { ...client.headers, "x-mpreg-sticky": "ada", ...routing };
       const usual = await seenOnBothPaths(isOpen ? open : closed, `/proxy/${path}`, { ...client, ...sent, headers });
@@ -294,7 +294,7 @@ test("a flag has the same response, metrics and effects on both paths", async ()
   const odd = ["a%2Fb", "a%2fb", "a%252Fb", "a%20b", "a%3Fb", "%", "%C3%BC", "a//b/", "mpreg/sites", "k".repeat(2_000)];
   const directStatuses = new Set<number>();
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom("k", "shop/a.b", ...odd),
       mostly("", "?x=1"),
       mostly("GET", "HEAD", "DELETE"),

@@ -58,7 +58,7 @@ export async function withinLimit(
 /** Reads the whole body, or returns null if it exceeds `maxBytes`. */
 async function readUpTo(reader: ReadableStreamDefaultReader<Uint8Array>, maxBytes: number): Promise<Blob | null> {
   const parts: Uint8Array<ArrayBuffer>[] = [];
-  for (let size = 0; ; ) {
+  for (let size = 0; ;) {
     const { done, value } = await reader.read();
     if (done) return new Blob(parts);
     size += value.byteLength;

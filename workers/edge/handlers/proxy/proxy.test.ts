@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Budget } from "../../../../hub-core/base/load/budget.ts";
 import { HeaderCopy } from "../../../../lib/http/request-head.ts";
@@ -216,8 +216,8 @@ test("another cluster is asked when the request never arrived, or may be repeate
   expect(mayRepeat("GET", "answered")).toBe(false);
 });
 
-test("retries are limited to a fraction of requests plus the reserve", () => {
-  fc.assert(
+test("retries are limited to a fraction of requests plus the reserve", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 2_000 }), (failures) => {
       const budget = new Budget({ ...PROXY_RETRIES, max: 5 });
       let retries = 0;

@@ -65,7 +65,7 @@ test.each([1, 3, 100])(
   async (limit) => {
     answerWithArchives();
     const targets: number[] = [];
-    for (let cursor: string | null = ""; cursor !== null; ) {
+    for (let cursor: string | null = ""; cursor !== null;) {
       const page = await audit(`?limit=${limit}${cursor && `&cursor=${encodeURIComponent(cursor)}`}`);
       expect(page.reach.gaps).toEqual([]);
       targets.push(...targetsOf(page));

@@ -19,7 +19,7 @@ export async function proposalsOf(c: HubContext, group: GroupId, state?: "active
   const caughtUp = await versionOf(c, group, "mpreg/");
   if (!caughtUp.ok) return caughtUp;
   const all: Proposal[] = [];
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const question = { kind: "proposal-list", group, limit: PAGE, ...(state && { state }) } as const;
     const page: Reply<AnswerTo<"proposal-list">> = await ask(
       c,

@@ -31,7 +31,7 @@ export async function snapshotOf(c: HubContext, group: GroupId): Promise<Reply<S
     }
   };
   let at: number | null = null;
-  for (let cursor: string | null = ""; cursor !== null; ) {
+  for (let cursor: string | null = ""; cursor !== null;) {
     const page = await listed(c, group, cursor);
     if (!page.ok) return page;
     for (const held of page.value.keys) lay(held);
