@@ -74,7 +74,7 @@ export type Exchange = Of<typeof plain | typeof webSocket | typeof upgrade>;
 type Side = "visitor" | "application";
 
 export function generate(seed: number, count: number): Promise<Exchange[]> {
-  return fc.sample(fc.oneof(plain, plain, plain, plain, plain, webSocket, webSocket, upgrade), {
+  return fc.sample<Exchange>(fc.oneof(plain, plain, plain, plain, plain, webSocket, webSocket, upgrade), {
     seed,
     numRuns: count,
     plugins: [fc.unbiased()],
