@@ -10,9 +10,11 @@ import { fail } from "../cli/output.ts";
 import { agentCommand } from "./commands/catalog/agent.ts";
 import { validateConfigCommand } from "./commands/setup/validate-config.ts";
 import { withAdvice } from "./problem-advice.ts";
+import { withoutArguments } from "./usage-advice.ts";
 
 const program = new Command("mpreg-agent")
   .description("The agent of a cluster. The other commands are in the package mpreg")
+  .configureOutput({ outputError: (message, write) => write(withoutArguments(message)) })
   .showHelpAfterError()
   .exitOverride();
 agentCommand(

@@ -109,3 +109,9 @@ test("each pointer answers a word that is no command, and names only commands th
     }
   }
 });
+
+test("surplus arguments are counted and not repeated, because they may be secret", async () => {
+  const refusal = await refusalOf("state put db/password correct horse");
+  expect(refusal).toContain("but got 3.\n(Text with spaces stands in quotes)");
+  expect(refusal).not.toMatch(/correct|horse/);
+});

@@ -11,8 +11,14 @@ const QUOTES = "(Text with spaces stands in quotes)";
 const DASHES = "(Write -- before the command, so that its flags are not taken for those of mpreg)";
 const MAY_HAVE_SPACES = ["value", "key", "prefix", "file", "key-file", "backup", "topology"];
 
+/** The parser repeats all arguments if there are too many. One may be a secret whose flag was forgotten. */
+export function withoutArguments(message: string): string {
+  return message.replace(/^(error: too many arguments.*? but got \d+): .*/s, "$1.\n");
+}
+
 /** Returns the parser's message with hints for the user's `args`. */
-export function usageAdvice(message: string, command: Command, args: readonly string[]): string {
+export function usageAdvice(ofParser: string, command: Command, args: readonly string[]): string {
+  const message = withoutArguments(ofParser);
   const { parent } = command;
   const [first = ""] = command.args;
   // A wrong subcommand is taken for an argument of the default one, whose refusal would mislead.

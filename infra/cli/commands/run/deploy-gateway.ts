@@ -1,3 +1,4 @@
+/** The part of `mpreg deploy` that concerns the gateway. It comes first, because the other scripts have a binding to it. */
 import { PEER_KEY } from "../../../deploy/deployable.ts";
 import { deployedGateway, type GatewayScript, prepareGateway, TUNNELS } from "../../../deploy/gateway-script.ts";
 import { secretValues } from "../../../deploy/secrets.ts";
