@@ -90,8 +90,10 @@ async function send(
   }
   if (env.ORIGINS && protocol === "https:" && (visitor?.servername || visitor?.ca))
     return fromRelay(await relayed(env.ORIGINS, url, { ...visitor, origin, host }, init));
+  // Cloudflare asks for these codings anyway. It would decode one that we do not accept, and fail on an empty body.
+  const fetchInit = env.CLUSTERS ? init : { ...init, headers: { "accept-encoding": "gzip, br", ...request.headers } };
   const byFetch = async (): Promise<CheckResponse | null> => {
-    const response = await fetch(url, init);
+    const response = await fetch(url, fetchInit);
     if (!isAddressRefused(url, response, env)) return decoded(response);
     response.body?.cancel().catch(() => undefined);
     return null;
@@ -107,7 +109,7 @@ async function send(
     if (result) return result;
     // Until `deploy` has attached the site as a route, visitors reach no bare address, and a name gets itself as `Host`.
     if (endpointOf(url).isBare) return "unrelayed";
-    if (!check.options?.host) return decoded(await fetch(url, init));
+    if (!check.options?.host) return decoded(await fetch(url, fetchInit));
   }
   // Cloudflare opens no socket to its own addresses. `fetch` reaches them, with the host of the URL.
   return (await bySocket()) ?? (await byFetch()) ?? "address_closed";

@@ -144,7 +144,7 @@ test("a stalled, truncated or endless body is reported as a fault", async () => 
   const port = await http(({ url }, answer) => {
     if (url === "/hangs") return void answer.write("{");
     if (url === "/breaks") return void answer.write("{", () => answer.destroy());
-    const more = () => answer.writable && answer.write(Buffer.alloc(65_536), more);
+    const more = (error?: Error | null) => error || answer.write(Buffer.alloc(65_536), more);
     more();
   });
   expect(await check(`http://127.0.0.1:${port}/hangs`, SHORT_MS)).toEqual(answered(200, "unfinished"));
@@ -177,7 +177,7 @@ const CASES: Record<string, readonly [RequestListener, WrittenCheckOptions, RegE
   "Brotli without a body": [page("", { "content-encoding": "br" }), { method: "HEAD" }, null],
   "an endless body": [
     (_, answer) => {
-      const more = () => answer.writable && answer.write("grün".repeat(16_384), more);
+      const more = (error?: Error | null) => error || answer.write("grün".repeat(16_384), more);
       more();
     },
     TEXT,

@@ -93,7 +93,8 @@ test("a site and mpreg.fetch differ only in what is listed", async () => {
         );
         round.set(way, seenIn(got));
         if (way === "site") expect.soft(got.response.statusCode, name).toBe(exchange.status ?? 200);
-        if (exchange.arrives) expect.soft(textOf(got.body), `${way} | ${name}`).toBe(textOf(exchange.arrives));
+        const wanted = (way === "http" && exchange.arrivesOverHttp) || exchange.arrives;
+        if (wanted) expect.soft(textOf(got.body), `${way} | ${name}`).toBe(textOf(wanted));
       }
     rows.push(...rounds.flatMap((round, at) => rowsOf(round, seen[at] as Map<Way, Seen>)));
   }

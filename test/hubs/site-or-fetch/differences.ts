@@ -60,6 +60,16 @@ export const DIFFERENCES: readonly { readonly reason: string; readonly rows: rea
     rows: [{ way: "http", field: "visitor's vary", fetch: /x-mpreg-origin$/ }],
   },
   {
+    reason: "The platform asks an edge's URL without TLS only for gzip, so it decodes what a copy still sends in br.",
+    rows: [
+      {
+        way: "http",
+        exchange: /^body .* in br/,
+        field: /^visitor's (body|content-length|(content|transfer)-encoding)$/,
+      },
+    ],
+  },
+  {
     reason: "Workers test for the JSON of an error and its documented status. Only a browser gets the site's page.",
     rows: [
       { exchange: OF_PROGRAM, field: "visitor's content-type", fetch: "application/problem+json" },
@@ -135,7 +145,7 @@ export const DIFFERENCES: readonly { readonly reason: string; readonly rows: rea
     reason: "Hubs know no host of a service without a site. They check it with fetch, and a site's host with a socket.",
     rows: [
       { exchange: "check", field: /^copy's (host|x-forwarded-host)$/, site: "plain.shop.example" },
-      { exchange: "check", field: /^copy's (connection|pragma)$/ },
+      { exchange: "check", field: /^copy's (accept-encoding|connection|pragma)$/ },
     ],
   },
   {

@@ -37,6 +37,8 @@ export interface Exchange extends Asked {
   readonly status?: number;
   /** The body that must arrive on every way, whether or not the request is sampled. */
   readonly arrives?: Buffer;
+  /** Replaces `arrives` on the way `http`. */
+  readonly arrivesOverHttp?: Buffer;
   readonly decode?: (body: Buffer) => Buffer;
 }
 
@@ -272,7 +274,7 @@ const BODIES: Exchanges = {
       named(hasLength ? "with a length" : "without a length", {
         "and plain": body(TEXT, {}, hasLength),
         "in gzip": body(gzipSync(TEXT), GZIP, hasLength),
-        "in br": body(brotliCompressSync(TEXT), { "content-encoding": "br" }, hasLength),
+        "in br": { ...body(brotliCompressSync(TEXT), { "content-encoding": "br" }, hasLength), arrivesOverHttp: TEXT },
         "in 2 MB of gzip": body(gzipSync(noise(2_200_000), { level: 1 }), GZIP, hasLength),
       }),
     ),
@@ -291,7 +293,13 @@ const BODIES: Exchanges = {
     true,
     206,
   ),
-  "in gzip that nobody has asked for": { ...body(gzipSync(TEXT), GZIP, true), kind: "others", headers: {} },
+  // The platform decodes a coding that the Worker's request has not accepted.
+  "in gzip that nobody has asked for": {
+    ...body(gzipSync(TEXT), GZIP, true),
+    kind: "others",
+    headers: {},
+    arrives: TEXT,
+  },
   ...each([302, 404, 500], (status) => [
     `of ${status} in gzip`,
     { ...body(gzipSync(TEXT), GZIP, status === 404, status), kind: "others" },
