@@ -74,14 +74,14 @@ async function open(url: string, viewport: typeof DESK = DESK): Promise<Page> {
   return page;
 }
 
-/** The entries of the list at the side, such as `/health GET`. */
+/** The entries of the list at the side, such as `GET /health`. */
 async function listed(page: Page): Promise<string[]> {
   const entries = await page.locator(".nav-bar-path").allTextContents();
   return entries.map((entry) => entry.trim().replace(/\s+/, " "));
 }
 
 function choose(page: Page, method: string, path: string): Promise<void> {
-  const hasText = new RegExp(`^\\s*${path}\\s+${method}`);
+  const hasText = new RegExp(`^\\s*${method}\\s+${path}\\s*$`);
   return page.locator(".nav-bar-path").filter({ hasText }).click();
 }
 
@@ -109,16 +109,16 @@ function fieldsOf(schema: Schema | undefined): string[] {
 test("the page lists every operation, and its filter narrows the list", async () => {
   const page = await open(`${planet.state.url}/docs`);
   const operations = Object.entries(described.paths).flatMap(([path, item]) =>
-    Object.keys(item).map((method) => `${path} ${method.toUpperCase()}`),
+    Object.keys(item).map((method) => `${method.toUpperCase()} ${path}`),
   );
   await expect.poll(async () => (await listed(page)).sort()).toEqual(operations.sort());
   const order = await listed(page);
-  expect(order[0]).toMatch(/^\/api\/clusters /);
-  expect(order.indexOf("/api/route GET")).toBeLessThan(order.indexOf("/proxy/{service}/{path} GET"));
-  expect(order.at(-1)).toMatch(/^\/peer\//);
+  expect(order[0]).toMatch(/ \/api\/clusters$/);
+  expect(order.indexOf("GET /api/route")).toBeLessThan(order.indexOf("GET /proxy/{service}/{path}"));
+  expect(order.at(-1)).toMatch(/ \/peer\//);
   await page.getByPlaceholder("Filter").fill("/heartbeat");
   await page.keyboard.press("Enter");
-  await expect.poll(() => listed(page)).toEqual(["/api/clusters/{id}/heartbeat PUT"]);
+  await expect.poll(() => listed(page)).toEqual(["PUT /api/clusters/{id}/heartbeat"]);
 });
 
 test("a search for a field leads to the registration, which shows its role and all its fields", async () => {
@@ -174,7 +174,7 @@ test("if /openapi.json needs a token, the page asks for one, and uses it for cal
 
 test("a phone reaches the fields of an operation", async () => {
   const page = await open(`${planet.state.url}/docs`, PHONE);
-  await page.getByRole("button", { name: "☰" }).click();
+  await page.getByRole("button", { name: "Menu" }).click();
   await choose(page, "POST", "/api/clusters");
   await page.getByTitle("deregister_after_ms").waitFor();
 });

@@ -405,7 +405,7 @@ function scriptApi(state: Cloudflare): Hono {
     await release(name, script);
     return deployment(script);
   });
-  for (const path of ["/scripts/:name", "/services/:name"])
+  for (const path of ["/scripts/:name", "/services/:name", "/workers/:name"])
     on("DELETE", path, async (_script, _c, name) => {
       state.scripts.delete(name);
       await state.onScript(name);
