@@ -119,8 +119,12 @@ export class Lab {
 
   /** The class of version 0.1.0, or null if the clone lacks its commit. */
   async releasedTunnel(): Promise<typeof Tunnel | null> {
-    const unpack =
-      'mkdir old && git -C "$0" archive fa5766c package.json client hub-core infra lib | tar -xC old && ln -s "$0/node_modules" old';
+    const unpack = [
+      'mkdir old && git -C "$0" archive fa5766c package.json client hub-core infra lib | tar -xC old',
+      'ln -s "$0/node_modules" old',
+      // That version uses an interface that undici 8 lacks.
+      'mkdir old/infra/node_modules && ln -s "$0/node_modules/undici-7" old/infra/node_modules/undici',
+    ].join(" && ");
     const { code } = await this.workspace.run("sh", ["-c", unpack, ROOT]);
     return code === 0
       ? createRequire(import.meta.url)(`${this.workspace.folder}/old/infra/agent/tunnel/tunnel.ts`).Tunnel
