@@ -61,8 +61,6 @@ function sdkCall({ method, url, body }: Cloudflare["calls"][number]): string {
     const value = /^(\d+|true)$/.test(text) ? JSON.parse(text) : text;
     given[outer] = inner ? { [inner]: value } : value;
   }
-  // The version that wrangler installs requires this field. The API has dropped it since, as version 7.3.0 shows.
-  if (method === "PUT" && path === "/workers/domains") given.environment = "production";
   for (const [pattern, name] of METHODS) {
     const ids = new RegExp(`^${pattern}$`).exec(`${method} ${path}`)?.slice(1);
     if (ids) return `sdk.${name}(${JSON.stringify([...ids, given]).slice(1, -1)});`;
