@@ -15,3 +15,16 @@ export function limitCodings(headers: Headers, { cf }: { readonly cf?: unknown }
       .join(", ") || "identity",
   );
 }
+
+/**
+ * Cloudflare asks a server without TLS for gzip even if the request excludes it, and does not decode a range.
+ * Without `Vary`, the file exists only in that coding, and its clients expect ranges of the stored bytes.
+ */
+export function isUndecodableRange({ status, headers }: Response, asked: Headers): boolean {
+  return (
+    status === 206 &&
+    headers.get("content-encoding") === "gzip" &&
+    /accept-encoding/i.test(headers.get("vary") ?? "") &&
+    !/gzip/i.test(asked.get("accept-encoding") ?? "")
+  );
+}

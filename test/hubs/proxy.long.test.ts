@@ -1,10 +1,12 @@
 /** Tests the proxy on the real runtime: streaming, upgrades, exact forwarding and failover. */
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { createServer, get, type RequestListener, type Server } from "node:http";
 import { type AddressInfo, connect, createServer as createTcpServer, type Server as TcpServer } from "node:net";
+import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { until } from "../planet/local-planet.ts";
 import { call, FEDERATION, Planet, type Region, SOON } from "./region.ts";
 
@@ -51,6 +53,12 @@ async function register(id: string, service: string, latitude: number, server: T
   });
 }
 
+/** Unlike `fetch`, this does not decompress the body. */
+async function download(path: string, headers: Record<string, string>) {
+  const [response] = await once(get(new URL(path, us.url).href, { headers }), "response");
+  return { status: response.statusCode, coding: response.headers["content-encoding"], bytes: await buffer(response) };
+}
+
 test("events are streamed to the client without buffering", async () => {
   let goOn = (): void => undefined;
   await cluster("talker", "news", 39, (_, response) => {
@@ -70,18 +78,53 @@ test("what a cluster compressed arrives compressed, and whole", async () => {
   await cluster("packer", "pages", 39, (_, response) => {
     response.writeHead(200, { "content-type": "text/html", "content-encoding": "gzip" }).end(gzipSync(page));
   });
-  // Avoid `fetch`, which would decompress the body.
-  const { headers, bytes } = await new Promise<{ headers: Record<string, unknown>; bytes: Buffer }>(
-    (resolve, reject) => {
-      get(new URL("/proxy/pages/", us.url).href, { headers: { "accept-encoding": "gzip" } }, (response) => {
-        const parts: Buffer[] = [];
-        response.on("data", (part: Buffer) => parts.push(part));
-        response.on("end", () => resolve({ headers: response.headers, bytes: Buffer.concat(parts) }));
-      }).on("error", reject);
-    },
-  );
-  expect(headers["content-encoding"]).toBe("gzip");
+  const { coding, bytes } = await download("/proxy/pages/", { "accept-encoding": "gzip" });
+  expect(coding).toBe("gzip");
   expect(gunzipSync(bytes).toString()).toBe(page);
+});
+
+describe("a range of a file that its cluster can compress", () => {
+  const plain = Buffer.from("a line of a log\n".repeat(500));
+  const packed = gzipSync(plain);
+  const range = { range: "bytes=10-" };
+
+  beforeAll(async () => {
+    await cluster("archive", "logs", 39, ({ url, headers }, response) => {
+      // Cloudflare asks a cluster without TLS for gzip, whatever the proxy has sent. It decodes only a whole file.
+      const isForced = url === "/only-packed" || (url === "/without-tls" && headers.range);
+      const isPacked = isForced || headers["accept-encoding"]?.includes("gzip");
+      const whole = isPacked ? packed : plain;
+      if (isPacked) response.setHeader("content-encoding", "gzip");
+      if (url !== "/only-packed") response.setHeader("vary", "Origin, Accept-Encoding");
+      if (!headers.range) return void response.end(whole);
+      const first = Number(/\d+/.exec(headers.range));
+      response.writeHead(206, { "content-range": `bytes ${first}-${whole.length - 1}/${whole.length}` });
+      response.end(whole.subarray(first));
+    });
+  });
+
+  describe.each([{}, { "accept-encoding": "identity" }, { "accept-encoding": "gzip;q=0" }])("with %j", (accepted) => {
+    test("is not compressed", async () => {
+      const got = await download("/proxy/logs/with-tls", { ...range, ...accepted });
+      expect(got).toEqual({ status: 206, coding: undefined, bytes: plain.subarray(10) });
+    });
+
+    test("becomes the whole file if the cluster has been asked for gzip anyway", async () => {
+      const got = await download("/proxy/logs/without-tls", { ...range, ...accepted });
+      expect(got).toEqual({ status: 200, coding: undefined, bytes: plain });
+    });
+  });
+
+  test("stays compressed for a client that accepts gzip", async () => {
+    const got = await download("/proxy/logs/without-tls", { ...range, "accept-encoding": "gzip" });
+    expect(got).toEqual({ status: 206, coding: "gzip", bytes: packed.subarray(10) });
+  });
+
+  test("stays a range if the file exists only in gzip", async () => {
+    // Miniflare, unlike Cloudflare, decodes a range for this client, so the range has to cover the whole file.
+    const got = await download("/proxy/logs/only-packed", { range: "bytes=0-", "accept-encoding": "identity" });
+    expect(got.status).toBe(206);
+  });
 });
 
 test("a large upload arrives whole, and its cluster may take a while to answer", async () => {

@@ -1,7 +1,6 @@
 /** A visitor of the site Worker, whose request is sent with `fetch`. */
 
 import { sentHost } from "../../hub-core/services/declaration/host-header.ts";
-import { limitCodings } from "../../lib/http/codings.ts";
 import { UNCACHED } from "../../lib/http/uncached.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { overridden, overridesOf } from "../../lib/proxy/overrides.ts";
@@ -36,8 +35,6 @@ export class FetchVisitor implements Visitor<Response> {
     const { method, scheme, authority } = visit;
     const headers = new Headers(request.headers);
     rewrite(headers);
-    // Other requests keep the codings under which Cloudflare caches their responses.
-    if (headers.has("range")) limitCodings(headers, request);
     // Only from within its network does Cloudflare accept this header for a public copy (error 1000).
     if (!env.MPREG_SELF_HOSTED && visit.address) headers.set("cf-connecting-ip", visit.address);
     if (this.isUpgrade) headers.set("upgrade", "websocket");

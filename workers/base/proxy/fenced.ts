@@ -3,8 +3,13 @@ import type { Log } from "../../../hub-core/base/telemetry/log-events.ts";
 import type { Watch } from "../../../lib/proxy/transport.ts";
 import type { Fence } from "../../../lib/single-active/fence.ts";
 
-/** WebSocket close codes from the IANA registry. Clients reconnect after `restart`. */
-const CLOSE = { withoutCode: 1005, abnormal: 1006, failed: 1011, restart: 1012, overloaded: 1013 };
+// WebSocket close codes from the IANA registry. Clients reconnect after `CLOSE_RESTART`.
+const CLOSE_WITHOUT_CODE = 1005;
+const CLOSE_ABNORMAL = 1006;
+const CLOSE_FAILED = 1011;
+const CLOSE_RESTART = 1012;
+const CLOSE_OVERLOADED = 1013;
+
 const REASON = "the cluster is no longer known to be the active one";
 /** A Worker cannot pause a WebSocket that it reads, so it can bound its memory only by closing it. */
 const MAX_UNREAD_BYTES = 32 * 1_024 * 1_024;
@@ -29,14 +34,14 @@ function bridge(cluster: WebSocket, watch: Watch, fence: Fence, log: Log): WebSo
     stop();
     for (const socket of [cluster, server]) {
       try {
-        if (code === CLOSE.withoutCode) socket.close();
-        else socket.close(code === CLOSE.abnormal ? CLOSE.failed : code, reason);
+        if (code === CLOSE_WITHOUT_CODE) socket.close();
+        else socket.close(code === CLOSE_ABNORMAL ? CLOSE_FAILED : code, reason);
       } catch {
         // The other side has closed it first.
       }
     }
   };
-  const stop = watch(() => close(CLOSE.restart, REASON));
+  const stop = watch(() => close(CLOSE_RESTART, REASON));
   const pass = (from: WebSocket, to: WebSocket): void => {
     let dropped = 0;
     from.binaryType = "arraybuffer";
@@ -44,7 +49,7 @@ function bridge(cluster: WebSocket, watch: Watch, fence: Fence, log: Log): WebSo
     const deliver = (data: string | ArrayBuffer): void => {
       // After a pause of the process, a message can come before the timer.
       const { isOpen } = fence;
-      if (!isOpen) close(CLOSE.restart, REASON);
+      if (!isOpen) close(CLOSE_RESTART, REASON);
       if (!isOpen || to.readyState !== WebSocket.OPEN) {
         dropped += typeof data === "string" ? data.length : data.byteLength;
         return;
@@ -52,7 +57,7 @@ function bridge(cluster: WebSocket, watch: Watch, fence: Fence, log: Log): WebSo
       if (to.bufferedAmount <= MAX_UNREAD_BYTES) return to.send(data);
       const reason = `the ${to === server ? "visitor" : "application"} has not read ${MAX_UNREAD_BYTES} bytes`;
       log("warn", "websocket_cut", { cluster_id: fence.cluster, reason });
-      close(CLOSE.overloaded, reason);
+      close(CLOSE_OVERLOADED, reason);
     };
     from.addEventListener("message", ({ data }) => {
       fence.whenCurrent(() => deliver(data));
@@ -60,7 +65,7 @@ function bridge(cluster: WebSocket, watch: Watch, fence: Fence, log: Log): WebSo
       if (dropped > MAX_UNREAD_BYTES) throw new Error("the peer keeps sending on a closed WebSocket");
     });
     from.addEventListener("close", ({ code, reason }) => fence.whenCurrent(() => close(code, reason)));
-    from.addEventListener("error", () => fence.whenCurrent(() => close(CLOSE.failed, "the connection broke")));
+    from.addEventListener("error", () => fence.whenCurrent(() => close(CLOSE_FAILED, "the connection broke")));
   };
   pass(server, cluster);
   pass(cluster, server);

@@ -5,10 +5,12 @@ import { isTunnel } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { Log } from "../../../hub-core/base/telemetry/log-events.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { withDeadline } from "../../../lib/deadline.ts";
+import { isUndecodableRange, limitCodings } from "../../../lib/http/codings.ts";
 import { UNCACHED } from "../../../lib/http/uncached.ts";
 import type { Target } from "../../../lib/proxy/candidates.ts";
 import { type Ending, endingOf, isOfCloudflare } from "../../../lib/proxy/ending.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
+import type { Payload } from "../../../lib/proxy/payload.ts";
 import type { PrivateNetworks } from "../../../lib/proxy/private-networks.ts";
 import type { RequestedPath } from "../../../lib/proxy/requested-path.ts";
 import {
@@ -24,6 +26,7 @@ import {
 import { upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 import type { Fence } from "../../../lib/single-active/fence.ts";
 import { USER_AGENT } from "../../../lib/version.ts";
+import { within } from "../../../lib/waits.ts";
 import { discardBody } from "../discard-body.ts";
 import { fenced } from "./fenced.ts";
 import { followed } from "./followed.ts";
@@ -62,22 +65,17 @@ export class FetchTransport implements Transport<Response> {
 
   constructor(outgoing: Outgoing) {
     this.#outgoing = outgoing;
+    // Other requests keep the codings under which Cloudflare caches their responses.
+    if (outgoing.headers.has("range")) limitCodings(outgoing.headers, outgoing.request);
   }
 
   send(target: Target, signal: AbortSignal, sending: Sending): Promise<Response> {
     const { payload } = sending;
     const sent = this.#send(target, signal, sending);
     if (payload.kind !== "stream" || !payload.rewind) return sent;
-    return sent.then(
-      (answer) => {
-        if (endingOf(answer) === "unsent") payload.rewind?.();
-        return answer;
-      },
-      (error: unknown) => {
-        if (error instanceof Unsent) payload.rewind?.();
-        throw error;
-      },
-    );
+    return sent.finally(async () => {
+      if (await isUnsent(sent)) payload.rewind?.();
+    });
   }
 
   async #send(
@@ -87,23 +85,26 @@ export class FetchTransport implements Transport<Response> {
   ): Promise<Response> {
     const { method, path, headers, clusters, tunnels, networks, provesAlways = false } = this.#outgoing;
     const { url: address } = target;
-    const network = networks.of(address);
+    const [network, isTunnelled] = [networks.of(address), isTunnel(address)];
     const mustProve = clusters !== null && (needsProof || provesAlways || this.#hasBroken);
-    if (mustProve && !isTunnel(address)) await findListener(network ?? clusters, address, signal).catch(rethrow);
+    if (mustProve && !isTunnelled) await findListener(network ?? clusters, address, signal).catch(rethrow);
     // The site Worker of a local planet rehearses Cloudflare.
-    const getsStatuses = (clusters === null || this.#outgoing.direct) && !network && !isTunnel(address);
-    if (payload.kind === "stream" && hasNext && getsStatuses) await this.#expectConnection(address, signal);
+    const getsStatuses = (clusters === null || this.#outgoing.direct) && !network && !isTunnelled;
+    if (payload.kind === "stream" && hasNext && getsStatuses) await this.#expectConnection(target, signal);
     if (fence && !(await fence.mayLeave())) throw new Unsent();
     fence?.stamp(headers);
-    const body =
-      payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes : (payload.stream as ReadableStream);
+    const [body, length] = contentOf(payload);
     // A tunnel is reached through a service binding, which passes the headers unchanged and adds no `content-length`.
-    const length = payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes.byteLength : payload.length;
-    if (length !== null && isTunnel(address)) headers.set("content-length", String(length));
+    if (length !== null && isTunnelled) headers.set("content-length", String(length));
     const plain = { method, headers, body, signal, redirect: "manual" } as const;
     const init = fence || isFollowed ? ({ ...plain, encodeResponseBody: "manual" } as const) : plain;
     try {
-      if (isTunnel(address)) return await sendThroughTunnel(tunnels, target, path, init, mustProve, fence);
+      if (isTunnelled) return await sendThroughTunnel(tunnels, target, path, init, mustProve, fence);
+      const answer = await this.#fetch(address, path, init);
+      if (method !== "GET" || !isUndecodableRange(answer, headers)) return answer;
+      // A server may ignore `Range` (RFC 9110 §14.2), and a whole file can be decoded.
+      this.discard(answer);
+      headers.delete("range");
       return await this.#fetch(address, path, init);
     } catch (error) {
       this.#hasBroken ||= !signal.aborted;
@@ -127,34 +128,31 @@ export class FetchTransport implements Transport<Response> {
   }
 
   /** Cloudflare reports a failed connection only after `fetch` has taken the body, and a large one cannot be rewound. */
-  async #expectConnection(address: string, signal: AbortSignal): Promise<void> {
+  async #expectConnection(target: Target, signal: AbortSignal): Promise<void> {
     const withinMs = this.#outgoing.clusters ? PATIENCE_MS : CONNECTS_WITHIN_MS;
-    const isUnsent = await withDeadline(withinMs, async (late) => {
-      const answer = await this.#fetch(address, PROBE_PATH, {
-        ...this.#probeInit(),
-        signal: AbortSignal.any([signal, late]),
-      });
-      this.discard(answer);
-      return endingOf(answer) === "unsent";
-    }).catch((error: unknown) => error instanceof Unsent);
-    if (isUnsent) throw new Unsent();
+    if (await isUnsent(this.#sendProbe(target, withinMs, signal))) throw new Unsent();
   }
 
   probe(target: Target): Promise<boolean> {
-    return withDeadline(PROBE_TIMEOUT_MS, async (signal) => {
-      const init = { ...this.#probeInit(), body: null, signal };
-      const answer = await (isTunnel(target.url)
-        ? sendThroughTunnel(this.#outgoing.tunnels, target, PROBE_PATH, init, false, undefined)
-        : this.#fetch(target.url, PROBE_PATH, init));
-      this.discard(answer);
-      return !isOfCloudflare(answer);
-    }).catch(() => false);
+    return this.#sendProbe(target, PROBE_TIMEOUT_MS).then(
+      (answer) => !isOfCloudflare(answer),
+      () => false,
+    );
   }
 
-  #probeInit(): { readonly method: string; readonly headers: Headers; readonly redirect: "manual" } {
-    const headers = new Headers([...this.#outgoing.headers].filter(([name]) => PROBE_HEADERS.includes(name)));
-    headers.set("user-agent", USER_AGENT);
-    return { method: "HEAD", headers, redirect: "manual" };
+  /** Returns a response whose body is discarded. */
+  #sendProbe(target: Target, withinMs: DurationMs, gone?: AbortSignal): Promise<Response> {
+    return withDeadline(withinMs, async (late) => {
+      const headers = new Headers([...this.#outgoing.headers].filter(([name]) => PROBE_HEADERS.includes(name)));
+      headers.set("user-agent", USER_AGENT);
+      const signal = gone ? AbortSignal.any([gone, late]) : late;
+      const init = { method: "HEAD", headers, redirect: "manual", signal } as const;
+      const answer = await (isTunnel(target.url)
+        ? sendThroughTunnel(this.#outgoing.tunnels, target, PROBE_PATH, init, false)
+        : this.#fetch(target.url, PROBE_PATH, init));
+      this.discard(answer);
+      return answer;
+    });
   }
 
   tie(answer: Response, watch: Watch, fence: Fence): Response {
@@ -177,6 +175,19 @@ export class FetchTransport implements Transport<Response> {
   }
 }
 
+function contentOf(payload: Payload): [body: BodyInit | null, length: number | null] {
+  if (payload.kind === "none") return [null, null];
+  if (payload.kind === "kept") return [payload.bytes, payload.bytes.byteLength];
+  return [payload.stream as ReadableStream, payload.length];
+}
+
+function isUnsent(sent: Promise<Response>): Promise<boolean> {
+  return sent.then(
+    (answer) => endingOf(answer) === "unsent",
+    (error: unknown) => error instanceof Unsent,
+  );
+}
+
 function rethrow(error: unknown): never {
   throw endingOfError(error) === "unsent" ? new Unsent() : error;
 }
@@ -188,9 +199,7 @@ const NOT_CONNECTED =
 /** Classifies a `fetch` error by its message, because the runtime provides no error codes. */
 export function endingOfError(error: unknown): Ending {
   const text = describe(error);
-  return /refused|ECONNREFUSED|resolve|ENOTFOUND|cannot connect/i.test(text) || NOT_CONNECTED.test(text)
-    ? "unsent"
-    : "broken";
+  return /refused|resolve|ENOTFOUND|cannot connect/i.test(text) || NOT_CONNECTED.test(text) ? "unsent" : "broken";
 }
 
 function describe(error: unknown): string {
@@ -208,15 +217,11 @@ async function findListener(network: Fetcher, address: string, signal: AbortSign
   const socket = network.connect(endpointOf(address).authority);
   // `closed` rejects together with `opened`, which is awaited below.
   socket.closed.catch(() => undefined);
-  let clock: ReturnType<typeof setTimeout> | undefined;
-  const late = new Promise<never>((_, reject) => {
-    clock = setTimeout(() => reject(new Error(`cannot connect within ${PATIENCE_MS} ms`)), PATIENCE_MS);
-    signal.addEventListener("abort", () => reject(signal.reason), { once: true });
-  });
   try {
-    await Promise.race([socket.opened, late]);
+    const opened = await within(PATIENCE_MS, socket.opened, signal);
+    signal.throwIfAborted();
+    if (opened === null) throw new Unsent();
   } finally {
-    clearTimeout(clock);
     socket.close().catch(() => undefined);
   }
 }
