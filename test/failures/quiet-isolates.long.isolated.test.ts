@@ -447,7 +447,8 @@ describe("a cold isolate", () => {
     ["fail", [0, 1_000]],
     ["hang", [1_900, 2_200]],
   ] as const)("while all hubs %s, a new isolate needs the stored catalog", async (outage, times) => {
-    const [stored] = await stage.play([get], [[0, () => stage.breakHubs(outage)]], NEW);
+    // A stored catalog that is still fresh would end the wait sooner.
+    const [stored] = await stage.play([get], [[MINUTE_MS, () => stage.breakHubs(outage)]], NEW);
     expectVisits(stored, "200 dublin", ["dublin"], times);
     for (const values of stage.platform.stored) values.clear();
     const [[without]] = await stage.play([get], [], NEW);
