@@ -182,6 +182,7 @@ test.each([
   ["br;q=0.0, gzip ; q=0.5", "gzip"],
   ["gzip, deflate, br, zstd", "br, gzip"],
   [undefined, "br, gzip"],
+  [null, "br, gzip"],
 ])("a visitor who accepts %j before Cloudflare replaces that asks the service for %s", async (theirs, expected) => {
   const { sent, mpreg } = edgesThat();
   const request = new Request("https://shop.example/log.txt", { headers: { "accept-encoding": "br, gzip" } });

@@ -3,9 +3,9 @@
  * Nobody can decode a range of a compressed file, so the service may use only the codings that the visitor accepts too.
  */
 export function limitCodings(headers: Headers, { cf }: { readonly cf?: unknown }): void {
-  const theirs = (cf as { readonly clientAcceptEncoding?: string } | undefined)?.clientAcceptEncoding;
+  const theirs = (cf as { readonly clientAcceptEncoding?: string | null } | undefined)?.clientAcceptEncoding;
   const given = headers.get("accept-encoding");
-  if (theirs === undefined || given === null) return;
+  if (theirs == null || given === null) return;
   const accepted = theirs.toLowerCase().replace(/[^,]*q=0[.0 ]*(,|$)/g, "");
   headers.set(
     "accept-encoding",
@@ -23,6 +23,7 @@ export function limitCodings(headers: Headers, { cf }: { readonly cf?: unknown }
 export function isUndecodableRange({ status, headers }: Response, asked: Headers): boolean {
   return (
     status === 206 &&
+    asked.has("range") &&
     headers.get("content-encoding") === "gzip" &&
     /accept-encoding/i.test(headers.get("vary") ?? "") &&
     !/gzip/i.test(asked.get("accept-encoding") ?? "")

@@ -13,7 +13,7 @@ const ways = {
   documented: ({ method, headers }) => fetch("http://copy.test/film.mp4", { method, headers, cache: "no-store" }),
   proxy: (request) =>
     new FetchTransport({
-      request, method: request.method, headers: request.headers, path: { rest: "film.mp4", search: "" },
+      request, method: request.method, headers: new Headers(request.headers), path: { rest: "film.mp4", search: "" },
       clusters: null, tunnels: null, networks: { of: () => null },
     }).send({ url: "http://copy.test" }, request.signal, { payload: NO_BODY }),
   client: (request) => connect({ edges: ["http://edge.test"], token: "t" }).fetch("films", request),

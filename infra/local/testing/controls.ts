@@ -83,7 +83,7 @@ async function awaitWrites({ groups, readyWithinMs }: Setup, token: () => Promis
 /** No records cross a cut, so waiting would only delay a test that has made one. */
 async function awaitRecords(setup: Setup, token: () => Promise<string>): Promise<void> {
   const regions = Object.entries(setup.regions).map(([id, url]) => ({ id, url, hubs: setup.hubs[id] ?? [], token }));
-  // A test may replace a region's main module. That region takes no orders, so it cannot have been cut off.
+  // A test may replace a region's main module. That region takes no orders, and the others would report a cut.
   const conditions = await Promise.all(
     regions.map(({ id }) => send(setup, id, { action: "inspect" }).catch(() => null)),
   );

@@ -72,21 +72,19 @@ export class FetchTransport implements Transport<Response> {
   send(target: Target, signal: AbortSignal, sending: Sending): Promise<Response> {
     const { payload } = sending;
     const sent = this.#send(target, signal, sending);
-    if (payload.kind !== "stream" || !payload.rewind) return sent;
+    if (payload.kind !== "stream") return sent;
     return sent.finally(async () => {
       if (await isUnsent(sent)) payload.rewind?.();
     });
   }
 
-  async #send(
-    target: Target,
-    signal: AbortSignal,
-    { payload, fence, needsProof, isFollowed, hasNext }: Sending,
-  ): Promise<Response> {
-    const { method, path, headers, clusters, tunnels, networks, provesAlways = false } = this.#outgoing;
+  async #send(target: Target, signal: AbortSignal, sending: Sending): Promise<Response> {
+    const { payload, fence, needsProof, isFollowed, hasNext } = sending;
+    const { method, path, headers, clusters, tunnels, networks, provesAlways } = this.#outgoing;
     const { url: address } = target;
-    const [network, isTunnelled] = [networks.of(address), isTunnel(address)];
-    const mustProve = clusters !== null && (needsProof || provesAlways || this.#hasBroken);
+    const network = networks.of(address);
+    const isTunnelled = isTunnel(address);
+    const mustProve = clusters !== null && (provesAlways || needsProof || this.#hasBroken);
     if (mustProve && !isTunnelled) await findListener(network ?? clusters, address, signal).catch(rethrow);
     // The site Worker of a local planet rehearses Cloudflare.
     const getsStatuses = (clusters === null || this.#outgoing.direct) && !network && !isTunnelled;
@@ -102,10 +100,10 @@ export class FetchTransport implements Transport<Response> {
       if (isTunnelled) return await sendThroughTunnel(tunnels, target, path, init, mustProve, fence);
       const answer = await this.#fetch(address, path, init);
       if (method !== "GET" || !isUndecodableRange(answer, headers)) return answer;
-      // A server may ignore `Range` (RFC 9110 §14.2), and a whole file can be decoded.
+      // A proxy may answer with the whole file (RFC 9110 §14.2), which can be decoded. Later attempts keep the range.
       this.discard(answer);
-      headers.delete("range");
-      return await this.#fetch(address, path, init);
+      const whole = new Headers([...headers].filter(([name]) => !/^(if-)?range$/.test(name)));
+      return new FetchTransport({ ...this.#outgoing, headers: whole }).send(target, signal, sending);
     } catch (error) {
       this.#hasBroken ||= !signal.aborted;
       return rethrow(error);
@@ -192,19 +190,17 @@ function rethrow(error: unknown): never {
   throw endingOfError(error) === "unsent" ? new Unsent() : error;
 }
 
-/** A private network's binding names a failure as RFC 9209 §2.3 does. These occur before a connection exists. */
+/** Failures before a connection exists. The names with underscores are those of a private network (RFC 9209 §2.3). */
 const NOT_CONNECTED =
-  /\b(dns_(error|timeout)|destination_\w+|connection_(timeout|limit_reached)|tls_certificate_error)\b/;
+  /refused|resolve|ENOTFOUND|cannot connect|\b(dns_(error|timeout)|destination_\w+|connection_(timeout|limit_reached)|tls_certificate_error)\b/i;
 
 /** Classifies a `fetch` error by its message, because the runtime provides no error codes. */
 export function endingOfError(error: unknown): Ending {
-  const text = describe(error);
-  return /refused|resolve|ENOTFOUND|cannot connect/i.test(text) || NOT_CONNECTED.test(text) ? "unsent" : "broken";
+  return NOT_CONNECTED.test(describe(error)) ? "unsent" : "broken";
 }
 
 function describe(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause === undefined ? error.message : `${error.message} ${describe(error.cause)}`;
+  return error instanceof Error ? `${error.message} ${describe(error.cause)}` : String(error ?? "");
 }
 
 const PATIENCE_MS: DurationMs = 3_000;
@@ -218,9 +214,7 @@ async function findListener(network: Fetcher, address: string, signal: AbortSign
   // `closed` rejects together with `opened`, which is awaited below.
   socket.closed.catch(() => undefined);
   try {
-    const opened = await within(PATIENCE_MS, socket.opened, signal);
-    signal.throwIfAborted();
-    if (opened === null) throw new Unsent();
+    if ((await within(PATIENCE_MS, socket.opened, signal)) === null) throw signal.reason ?? new Unsent();
   } finally {
     socket.close().catch(() => undefined);
   }
