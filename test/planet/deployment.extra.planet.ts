@@ -9,6 +9,7 @@ const HUBS = ["hub-1", "hub-2", "hub-3"];
 const PAGES = ["OWN-MACHINES", "UPDATES", "BACKUPS"];
 const STEPS = PAGES.flatMap((page) => shellSteps(`docs/operation/${page}.md`));
 const START = STEPS.find(({ text }) => text.includes("export $(cat node.env)"))?.text ?? "false";
+const UPDATE = STEPS.find(({ text }) => text.includes("mpreg shutdown $NAME"))?.text ?? "false";
 
 /** Writes new keys to one hub, and records those that were acknowledged. */
 const WRITER = `for ((i = 0; ; i++)); do
@@ -70,6 +71,20 @@ describe.runIf(CAN_CREATE_HOSTS)("three hosts with TLS", () => {
         else await hosts.rerun(host, text, (output) => isPrinted(printed, output));
       }
     }
+    await expectThreeVoters();
+  });
+
+  test("the update of a region's only hub stops before its keys become unavailable, and goes on with --yes", async () => {
+    const key = "regional --scope region:ap-southeast";
+    await hosts.rerun("hub-3", `mpreg state put ${key} 4711`, "regional");
+    const pid = await hosts.read("hub-3", "node.pid");
+    expect((await hosts.type("hub-3", UPDATE)).failures).toBeGreaterThan(0);
+    expect(await hosts.run("hub-3", "kill -0 $(cat node.pid) && cat node.pid")).toBe(pid);
+
+    await hosts.run("hub-3", UPDATE.replace("shutdown $NAME", "shutdown $NAME --yes"));
+    expect(await hosts.read("hub-3", "node.pid")).not.toBe(pid);
+    await hosts.rerun("hub-3", `mpreg state get ${key}`, "4711");
+    await hosts.rerun("hub-1", "mpreg status", (status) => /hub-3 +regional +ap-southeast +alive/.test(status));
     await expectThreeVoters();
   });
 

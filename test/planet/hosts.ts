@@ -140,6 +140,8 @@ export class Hosts {
     this.#shells.set(host, shell);
     // `ip netns exec` has given the shell mounts of its own, so the machine's file is not affected.
     await this.run(host, "mount --bind ../hosts /etc/hosts; export no_proxy='*'; unset JWT_SECRET_KEY");
+    // With npm's variable, a node would stop when the subshell that has started it ends.
+    await this.run(host, "unset npm_command");
     return shell;
   }
 
