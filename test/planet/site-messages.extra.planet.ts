@@ -17,6 +17,8 @@ import { TestRegion } from "../../workers/site/region.test-helper.ts";
 import { listen, type SiteProcess, startSite } from "./site-lab.ts";
 
 const MIB = 2 ** 20;
+/** The system could give a port that this test has closed to the server of another test. */
+const DEAD = "http://127.0.0.1:1";
 const SECRET = { "x-origin-secret": "s3cret" };
 const sha = (bytes: Buffer): string => createHash("sha256").update(bytes).digest("hex");
 /** Node reads and writes header values as Latin-1, so this keeps the bytes of UTF-8. */
@@ -39,9 +41,7 @@ let site: SiteProcess;
 let onNode: SiteProcess;
 
 beforeAll(async () => {
-  const gone = createServer();
-  const [first = "", other = "", dead = ""] = await Promise.all([...servers, gone].map(listen));
-  gone.close();
+  const [first = "", other = ""] = await Promise.all(servers.map(listen));
   const region = new TestRegion();
   const names = ["plain", "sticky", "node", "based", "fallback", "down"];
   const sites = names.map((name) => ({
@@ -62,7 +62,7 @@ beforeAll(async () => {
   region.put("first", first, ["plain", "sticky"]);
   region.put("other", other, ["node"]);
   region.put("based", `${first}/base`, ["based"]);
-  region.put("dead", dead, ["fallback", "down"]);
+  region.put("dead", DEAD, ["fallback", "down"]);
   region.put("backup", first, ["fallback"], { record: { metadata: { routing: { priority: 1 } } } });
   [site, onNode] = await Promise.all([startSite(region), startSite(region, "node")]);
 });
