@@ -115,7 +115,7 @@ test("LOAD-3: a refusal says that nothing was applied, keeps the connection, and
 });
 
 test("LOAD-9: refusals whose report gets no response are part of the next report", async () => {
-  const reports = (): End[] => runtime.ends.filter(({ text }) => text.includes("gateRefused"));
+  const reports = (): End[] => runtime.ends.filter(({ text }) => text.includes("gateRefused") && text !== PROBE);
   runtime.edge.countRefused("write", 2);
   runtime.edge.sweep();
   await expect.poll(() => reports().length).toBe(1);

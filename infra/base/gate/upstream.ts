@@ -31,8 +31,11 @@ const IF_LIGHT = { turnMs: 400, minUnread: 8 };
 export const MAX_UNREAD_READS = 128;
 /** A runtime that has just started reads nothing for a second or two, and then serves this many in a fraction of that. */
 const HARMLESS_QUEUE = 128;
-/** workerd answers a request without `Host` in its turn, but runs no script for it. */
-export const PROBE = "GET / HTTP/1.1\r\n\r\n";
+/**
+ * An empty report is the cheapest request that runs the script. workerd answers a request that needs no script while
+ * earlier ones still wait for the isolate, so such a probe would let thousands of requests pile up there.
+ */
+export const PROBE = reportOf({});
 
 /** How the gate treats one kind of runtime. */
 export interface RuntimeKind {
@@ -43,6 +46,8 @@ export interface RuntimeKind {
    * request whose runtime dies in between can be repeated only if the client has got nothing.
    */
   readonly holdsHeads?: boolean;
+  /** The request whose answer shows that the runtime has read the earlier ones. */
+  readonly probe: string;
   /** The first limit of unread requests. */
   readonly window: number;
   /** Returns the limit after a probe. */
@@ -50,7 +55,7 @@ export interface RuntimeKind {
 }
 
 /** One repeat covers an idle connection that has just closed. More would help only a request that crashes runtimes. */
-const HUBS: RuntimeKind = { repeats: 1, window: MAX_UNREAD, nextWindow };
+const HUBS: RuntimeKind = { repeats: 1, probe: PROBE, window: MAX_UNREAD, nextWindow };
 
 /**
  * Site processes share a socket. A workerd that stops drops the connections that it has just accepted, so each replaced
@@ -59,6 +64,8 @@ const HUBS: RuntimeKind = { repeats: 1, window: MAX_UNREAD, nextWindow };
 export const SITE_PROCESSES: RuntimeKind = {
   repeats: 4,
   holdsHeads: true,
+  // Without `Host`, it counts as no visit.
+  probe: "GET / HTTP/1.1\r\n\r\n",
   window: MAX_UNREAD_IF_IDLE,
   nextWindow: (window) => window,
 };
@@ -158,18 +165,13 @@ export class Upstream {
     this.#resume();
     if (this.#isReporting || this.#isClosed || Object.keys(this.#refused).length === 0) return;
     const gateRefused = this.#refused;
-    const cf = JSON.stringify({ gateRefused } satisfies GateNote);
     this.#refused = {};
     this.#isReporting = true;
-    this.#ask(
-      `GET ${GATE_REPORT_PATH} HTTP/1.1\r\nHost: localhost\r\nUser-Agent: mpreg\r\n${CF_HEADER}: ${cf}\r\n\r\n`,
-      (isAnswered) => {
-        this.#isReporting = false;
-        if (isAnswered) return;
-        for (const priority of PRIORITIES)
-          if (gateRefused[priority]) this.countRefused(priority, gateRefused[priority]);
-      },
-    );
+    this.#ask(reportOf(gateRefused), (isAnswered) => {
+      this.#isReporting = false;
+      if (isAnswered) return;
+      for (const priority of PRIORITIES) if (gateRefused[priority]) this.countRefused(priority, gateRefused[priority]);
+    });
   }
 
   /** Refuses the requests that wait. Those that the runtime has may finish. */
@@ -206,7 +208,7 @@ export class Upstream {
     this.#probe();
   };
 
-  /** The runtime reads its sockets in the order in which they got data, so it has read all that was sent before a probe. */
+  /** The runtime starts requests in the order of their arrival, so it has started all that were sent before a probe. */
   #probe(): void {
     if (this.#isProbing || this.#admission.waiting === 0 || !this.#isFull) return;
     this.#isProbing = true;
@@ -221,7 +223,7 @@ export class Upstream {
     setImmediate(setImmediate, () => {
       isPrompt = false;
     });
-    this.#ask(PROBE, () => {
+    this.#ask(this.kind.probe, () => {
       this.#window = this.kind.nextWindow(this.#window, isPrompt, performance.now() - sentAt, this.#demand.isLight);
       this.#isProbing = false;
       this.#unread.beforeProbe = 0;
@@ -250,6 +252,11 @@ export class Upstream {
     connection.reader.hasNoBody = false;
     connection.socket.write(request, "latin1");
   }
+}
+
+function reportOf(gateRefused: NonNullable<GateNote["gateRefused"]>): string {
+  const cf = JSON.stringify({ gateRefused } satisfies GateNote);
+  return `GET ${GATE_REPORT_PATH} HTTP/1.1\r\nHost: localhost\r\nUser-Agent: mpreg\r\n${CF_HEADER}: ${cf}\r\n\r\n`;
 }
 
 export function nextWindow(window: number, isPrompt: boolean, probeMs: number, isLight: boolean): number {
