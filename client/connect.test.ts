@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { Readable } from "node:stream";
 import { afterEach, expect, test, vi } from "vitest";
+import { CLOSED_PORT } from "../test/ports.ts";
 import { type Client, connect } from "./connect.ts";
 import { ProblemError, UnreachableError } from "./errors.ts";
 
@@ -60,7 +61,7 @@ const refusing = (status: number, code: string, headers: object = {}) =>
 const put = (body: BodyInit | null): RequestInit => ({ method: "PUT", body });
 const DECISION = { service: "checkout", chosen: { cluster_id: "near" } };
 const STUBBED = ["http://edge.example"];
-const NOWHERE = "http://127.0.0.1:1";
+const NOWHERE = `http://127.0.0.1:${CLOSED_PORT}`;
 
 test("the client fails over from an unreachable or failing edge, and then stays with the next one", async () => {
   const sick = await edgeThat(refusing(503, "hub_unreachable"));
@@ -315,12 +316,10 @@ test("a write succeeds on a page that is served over plain HTTP, which has no cr
 });
 
 test("a proxied POST is not repeated if its answer redirects to an address that refuses connections", async () => {
-  const gone = await edgeThat(json(200, {}));
-  await once((servers.pop() as Server).close(), "close");
   const edge = await edgeThat((response) =>
-    response.writeHead(response.req.method === "POST" ? 303 : 200, { location: gone.url }).end(),
+    response.writeHead(response.req.method === "POST" ? 303 : 200, { location: NOWHERE }).end(),
   );
-  const order = connect({ edges: [gone.url, edge.url] }).fetch("shop", "/orders", { method: "POST", body: "{}" });
+  const order = connect({ edges: [NOWHERE, edge.url] }).fetch("shop", "/orders", { method: "POST", body: "{}" });
   await expect(order).rejects.toThrow(UnreachableError);
   expect(edge.asked.map(({ line }) => line)).toEqual(["POST /proxy/shop/orders", "GET /health"]);
 });

@@ -1,4 +1,5 @@
 /** The names under `.test` resolve nowhere, so a request that arrives has used the proxy. */
+
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
@@ -23,6 +24,7 @@ import { call, type Target } from "../infra/base/api.ts";
 import { HeaderList } from "../infra/base/http/header-list.ts";
 import { listen } from "../infra/base/runtime/listen.ts";
 import { CertificateAuthority } from "../test/hubs/certificates.ts";
+import { CLOSED_PORT } from "../test/ports.ts";
 import { reasonOf } from "./errors.ts";
 import { proxyFor, proxyPageHint } from "./forward-proxy.ts";
 import { openSocket } from "./node-socket.ts";
@@ -210,9 +212,7 @@ test("a command names the proxy for an error page, unless TLS shows that the ser
 
 test("a proxy that is down is named, and the server's certificate is still verified", async () => {
   expect(await fetchAsMpreg("https://other.test").catch(reasonOf)).toBe("ERR_TLS_CERT_ALTNAME_INVALID");
-  const closed = createServer();
-  const address = `127.0.0.1:${await listen(closed, 0)}`;
-  await once(closed.close(), "close");
+  const address = `127.0.0.1:${CLOSED_PORT}`;
   use(address);
   expect(await fetchAsMpreg("https://down.test").catch(reasonOf)).toBe(
     `cannot connect to the forward proxy ${address}: ECONNREFUSED`,

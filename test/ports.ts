@@ -3,6 +3,12 @@ import { createServer, type Server } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { portIsFree } from "../infra/local/ports.ts";
 
+/**
+ * Refuses connections. A port that a test has opened and closed would not do, because the system may give it to the next
+ * server. Nor would port 1, which `fetch` rejects without trying it.
+ */
+export const CLOSED_PORT = 2;
+
 /** The ranges end below 32,768, where the kernel's ephemeral range begins. */
 const LOWEST_PORT = 10_000;
 const RANGES = 18;

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { tunnelUrl } from "../../hub-core/base/network/endpoint-address.ts";
 import { CertificateAuthority, selfSigned } from "../../test/hubs/certificates.ts";
+import { CLOSED_PORT } from "../../test/ports.ts";
 import { awaitedOf, hasChanged, loadIn, type Probe, probeService, reportOf } from "./probe.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "mpreg-probe-"));
@@ -41,8 +42,7 @@ test("the agent describes failures like the hubs do, with more detail for certif
     const url = `https://127.0.0.1:${await portOf(createSecureServer(certificate))}/`;
     expect(await probe(url)).toMatchObject({ healthy: false, reason: `the certificate of ${url} ${fault}` });
   }
-  const url = `http://127.0.0.1:${await serve(() => undefined)}/`;
-  await new Promise((resolve) => servers.at(-1)?.close(resolve));
+  const url = `http://127.0.0.1:${CLOSED_PORT}/`;
   const reason = `cannot connect to ${url}: does anything listen there?`;
   expect(await probe(url)).toMatchObject({ healthy: false, reason });
 });
@@ -84,8 +84,7 @@ test("each endpoint is checked, and the heartbeat names the failing ones without
 test("behind a tunnel, a service without a health URL is healthy while one endpoint accepts connections", async () => {
   const service = { name: "shop", capacity: null, check: null, load: null };
   const open = await serve(() => expect.unreachable());
-  const closed = `http://127.0.0.1:${await serve(() => undefined)}`;
-  await new Promise((resolve) => servers.at(-1)?.close(resolve));
+  const closed = `http://127.0.0.1:${CLOSED_PORT}`;
   expect(await probeService(service, behindTunnel(closed, `http://127.0.0.1:${open}`))).toMatchObject({
     healthy: true,
     failing: [{ url: tunnelUrl(0) }],

@@ -1,10 +1,12 @@
 /** Tests the proxy from the client's side, with real servers as clusters. */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { service } from "../../hub-core/apply/sites.test-helper.ts";
 import { HeldSites } from "../../workers/edge/services/held-sites.ts";
 import { serviceStateOf } from "../../workers/edge/services/state.ts";
+import { CLOSED_PORT } from "../ports.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
 type Behaviour = (request: IncomingMessage, response: ServerResponse) => void;
@@ -33,11 +35,13 @@ const written = (body: string, method = "POST") => ({
 
 /** Registered in the order of the calls: the first is the nearest, unless `beside` puts them all in one place. */
 async function cluster(id: string, behaviour: Behaviour | "refuses", beside = false): Promise<void> {
-  const server = createServer(behaviour === "refuses" ? () => undefined : behaviour);
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address() as AddressInfo;
-  if (behaviour === "refuses") await new Promise((resolve) => server.close(resolve));
-  else servers.push(server);
+  let port = CLOSED_PORT;
+  if (behaviour !== "refuses") {
+    const server = createServer(behaviour);
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    ({ port } = server.address() as AddressInfo);
+    servers.push(server);
+  }
   const latitude = beside ? 39 : 39 + servers.length * 5 + (behaviour === "refuses" ? 0 : 1);
   const body = JSON.stringify({
     cluster_id: id,

@@ -1,4 +1,5 @@
 /** Runs health checks on the real runtime against services that fail in different ways. */
+
 import { mkdtemp, rm } from "node:fs/promises";
 import { createServer as createHttpServer, type IncomingMessage, type RequestListener } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
@@ -16,6 +17,7 @@ import { type CheckOutcome, judge, MAX_CHECK_BYTES } from "../../hub-core/base/c
 import { check as checkAsAgent } from "../../infra/agent/check.ts";
 import { bundleWorker } from "../../infra/base/runtime/bundle.ts";
 import { loadPlatformSettings } from "../../infra/base/runtime/platform-settings.ts";
+import { CLOSED_PORT } from "../ports.ts";
 import { type Certificate, CertificateAuthority, selfSigned } from "./certificates.ts";
 
 const TIMEOUT_MS = 3_000;
@@ -83,10 +85,8 @@ const answered = (status: number, body?: string) => ({
 });
 
 test("a closed port is distinguished from an unknown host", async () => {
-  const port = await http(() => undefined);
-  await new Promise((resolve) => servers.at(-1)?.close(resolve));
-  expect(await check(`http://127.0.0.1:${port}/`)).toEqual({ kind: "refused" });
-  expect(await check(`https://127.0.0.1:${port}/`)).toEqual({ kind: "refused" });
+  expect(await check(`http://127.0.0.1:${CLOSED_PORT}/`)).toEqual({ kind: "refused" });
+  expect(await check(`https://127.0.0.1:${CLOSED_PORT}/`)).toEqual({ kind: "refused" });
   // A label of 64 characters is invalid (RFC 1035 §2.3.4), so no DNS server is contacted.
   const nowhere = `${"a".repeat(64)}.invalid`;
   expect(await check(`http://${nowhere}/`)).toEqual({ kind: "refused", fault: "not_reachable" });
@@ -282,9 +282,7 @@ test("a check with a host uses TLS, and its failures are diagnosed like any othe
   const greets = await raw((socket) => void socket.write("220 mail.example ESMTP\r\n"));
   expect(await withHost(`http://127.0.0.1:${greets}/`)).toEqual({ kind: "refused", fault: "not_http" });
   expect(await withHost(`http://127.0.0.1:${await raw(() => undefined)}/`, SHORT_MS)).toEqual({ kind: "timeout" });
-  const closed = await http(() => undefined);
-  await new Promise((resolve) => servers.at(-1)?.close(resolve));
-  expect(await withHost(`http://127.0.0.1:${closed}/`)).toEqual({ kind: "refused" });
+  expect(await withHost(`http://127.0.0.1:${CLOSED_PORT}/`)).toEqual({ kind: "refused" });
 });
 
 /** A CDN that has a 200 for the health page, and passes other requests to the origin. */

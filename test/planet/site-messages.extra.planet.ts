@@ -1,4 +1,5 @@
 /** The requests and responses that pass through a site Worker on the real runtime, and through a site process on Node. */
+
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import {
@@ -14,11 +15,10 @@ import { buffer } from "node:stream/consumers";
 import { brotliCompressSync, deflateSync, gzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { TestRegion } from "../../workers/site/region.test-helper.ts";
+import { CLOSED_PORT } from "../ports.ts";
 import { listen, type SiteProcess, startSite } from "./site-lab.ts";
 
 const MIB = 2 ** 20;
-/** The system could give a port that this test has closed to the server of another test. */
-const DEAD = "http://127.0.0.1:1";
 const SECRET = { "x-origin-secret": "s3cret" };
 const sha = (bytes: Buffer): string => createHash("sha256").update(bytes).digest("hex");
 /** Node reads and writes header values as Latin-1, so this keeps the bytes of UTF-8. */
@@ -62,7 +62,7 @@ beforeAll(async () => {
   region.put("first", first, ["plain", "sticky"]);
   region.put("other", other, ["node"]);
   region.put("based", `${first}/base`, ["based"]);
-  region.put("dead", DEAD, ["fallback", "down"]);
+  region.put("dead", `http://127.0.0.1:${CLOSED_PORT}`, ["fallback", "down"]);
   region.put("backup", first, ["fallback"], { record: { metadata: { routing: { priority: 1 } } } });
   [site, onNode] = await Promise.all([startSite(region), startSite(region, "node")]);
 });

@@ -1,6 +1,7 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, expect, test } from "vitest";
+import { CLOSED_PORT } from "../../../test/ports.ts";
 import { serveMetrics } from "./metrics-port.ts";
 
 const closing: (() => void)[] = [];
@@ -57,6 +58,6 @@ test("nothing but the metrics is served there", async () => {
 });
 
 test("a node that is gone is a bad gateway", async () => {
-  const url = await metricsPort("127.0.0.1", `http://127.0.0.1:${await freePort()}`);
+  const url = await metricsPort("127.0.0.1", `http://127.0.0.1:${CLOSED_PORT}`);
   expect((await fetch(`${url}/metrics`)).status).toBe(502);
 });

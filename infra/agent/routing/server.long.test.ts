@@ -17,6 +17,7 @@ import { service } from "../../../hub-core/apply/sites.test-helper.ts";
 import type { ClusterView } from "../../../hub-core/base/machine/catalog-view.ts";
 import { clusterView } from "../../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import { signed } from "../../../test/api/edge-in-process.ts";
+import { CLOSED_PORT } from "../../../test/ports.ts";
 import { runParts } from "../part.ts";
 import { serveRouting } from "./server.ts";
 
@@ -34,10 +35,13 @@ async function start(listeners: (RequestListener | null)[], proxy = "{}", roles 
   // Ejections are remembered per process, so each test needs its own ids.
   const ids = listeners.map(() => crypto.randomUUID());
   for (const [i, listener] of listeners.entries()) {
-    const server = createServer(listener ?? echo);
-    await once(server.listen(0, host), "listening");
-    servers.push(server);
-    const endpoints = [{ url: `http://${host}:${(server.address() as AddressInfo).port}/base`, weight: 1 }];
+    const server = listener && createServer(listener);
+    if (server) {
+      await once(server.listen(0, host), "listening");
+      servers.push(server);
+    }
+    const port = server ? (server.address() as AddressInfo).port : CLOSED_PORT;
+    const endpoints = [{ url: `http://${host}:${port}/base`, weight: 1 }];
     const at = { latitude: 50, longitude: i === 0 ? 0 : -100 };
     edge.catalog.putCluster(clusterView(ids[i] as string, { at, record: { endpoints, namespace: "shop" } }));
   }
@@ -57,7 +61,6 @@ async function start(listeners: (RequestListener | null)[], proxy = "{}", roles 
       stop: stop.signal,
     },
   );
-  for (const [i, server] of servers.entries()) if (listeners[i] === null) server.close();
   const ended = runParts([part], stop);
   onTestFinished(async () => {
     stop.abort();
@@ -216,7 +219,7 @@ test("a stream ends at the cluster when the client leaves, and breaks at the cli
 
 test("a WebSocket fails over and carries data both ways", async () => {
   const { open, send, servers } = await start([null, echo]);
-  servers[1]?.on("upgrade", (_request, socket) => {
+  servers[0]?.on("upgrade", (_request, socket) => {
     socket.write("HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\nhello ");
     socket.pipe(socket);
   });

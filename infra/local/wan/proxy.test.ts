@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import * as fc from "fast-check";
 import { afterEach, expect, test } from "vitest";
+import { CLOSED_PORT } from "../../../test/ports.ts";
 import { PairProxy } from "./proxy.ts";
 
 const cleanups: (() => void | Promise<void>)[] = [];
@@ -72,10 +73,7 @@ test("a target that dies resets the connection on the near side", async () => {
 });
 
 test("a target that is not there resets the connection", async () => {
-  const echo = await echoServer();
-  echo.server.close();
-  await once(echo.server, "close");
-  const proxy = await pair(echo.port);
+  const proxy = await pair(CLOSED_PORT);
   const socket = await dial(proxy.port);
   await once(socket, "error");
   await expect.poll(() => proxy.connections).toBe(0);
