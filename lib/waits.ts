@@ -7,11 +7,13 @@ export function sleep(ms: DurationMs): Promise<void> {
 
 /**
  * On Cloudflare the clock never passes the time of the earliest timer, which includes the timer whose callback runs. A
- * timer of 0 ms that sets the next one therefore stops the clock and all later timers. Reading a body is the cheapest
- * I/O, and continues in an event of its own, in which the timer no longer counts.
+ * timer of 0 ms that sets the next one therefore stops the clock and all later timers. This continues in an event of
+ * its own, in which the timer no longer counts. workerd reads bodies and streams from memory in the same event, but it
+ * cannot run `HTMLRewriter` there.
  */
 export async function leaveTimer(): Promise<void> {
-  await new Response(" ").text();
+  const page = new Response(" ");
+  await (typeof HTMLRewriter === "undefined" ? page : new HTMLRewriter().transform(page)).text();
 }
 
 /** Lets other work run. Unlike `sleep(0)`, it may be called in a loop. */

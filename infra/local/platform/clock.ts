@@ -1,4 +1,5 @@
 /** Cloudflare's clock, which never passes the time of the earliest timer of a request or an object (workerd, `io-channels.h`). */
+import { leaveTimer } from "../../../lib/waits.ts";
 import { type Scope, scopes } from "./invocation.ts";
 
 export function clampClock(): void {
@@ -23,7 +24,7 @@ export function clampClock(): void {
       const at = Date.now() + Math.max(0, Math.trunc(delayMs));
       const id = set(() => {
         // A timer counts until its callback and the microtasks after it have run, so it is removed in the next event.
-        void new Response(" ").text().then(() => forget(id));
+        void leaveTimer().then(() => forget(id));
         callback(...args);
       }, at - now());
       if (due) owners.set(id, due.set(id, at));
