@@ -32,8 +32,8 @@ export const MAX_UNREAD_READS = 128;
 /** A runtime that has just started reads nothing for a second or two, and then serves this many in a fraction of that. */
 const HARMLESS_QUEUE = 128;
 /**
- * An empty report is the cheapest request that runs the script. workerd answers a request that needs no script while
- * earlier ones still wait for the isolate, so such a probe would let thousands of requests pile up there.
+ * The edge answers a report after a call of a hub, which waits behind the runtime's backlog. A simpler request would
+ * overtake that backlog, and let thousands of requests pile up.
  */
 export const PROBE = reportOf({});
 

@@ -3,11 +3,8 @@
  */
 
 import { bearerToken } from "../../../durable-objects/links/index.ts";
-import type { GateNote } from "../../../hub-core/base/load/gate-note.ts";
-import { PRIORITIES } from "../../../hub-core/base/load/priorities.ts";
 import type { Problem } from "../../../hub-core/base/problem.ts";
 import { type Awaitable, andThen } from "../../base/awaitable.ts";
-import { countShed } from "../../base/shed.ts";
 import { clientRefusal, type HeaderReader, type RequestHead } from "../filters/http/index.ts";
 import type { RequestScope } from "../filters/request-scope.ts";
 import { isPeer } from "../handlers/peers/pass-on.ts";
@@ -41,15 +38,4 @@ async function isFromHub(
   const authorization = headers.get("authorization");
   if (await feature?.isPeer(path, bearerToken(authorization), isolate.peerKeys)) return true;
   return dialled !== undefined && isPeer(authorization, dialled, isolate);
-}
-
-/** Counts the refusals of the gate before this runtime. Returns null if the request comes from anyone else. */
-export function gateReport({ cf }: Request): Response | null {
-  const refused = (cf as GateNote | undefined)?.gateRefused;
-  if (!refused) return null;
-  for (const priority of PRIORITIES) {
-    const requests = refused[priority];
-    if (requests) countShed("gate", priority, requests);
-  }
-  return new Response(null, { status: 204 });
 }

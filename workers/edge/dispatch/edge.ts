@@ -29,11 +29,12 @@ import { count, identifyResponse, isRoutinePeerCall } from "../filters/respond.t
 import { hasTicket } from "../filters/tickets/parameter.ts";
 import { isGateway } from "../handlers/proxy/visitor.ts";
 import { addressOf, askedOf, FROM_CLIENT, type Handover } from "../hub-client/index.ts";
-import { gateReport, tooManyRequests } from "./admission.ts";
+import { tooManyRequests } from "./admission.ts";
 import { Apps } from "./apps.ts";
 import { type ReceivedRequest, serveDirectly } from "./direct/index.ts";
 import type { EdgeFeature } from "./feature.ts";
 import { forwardTo } from "./forward.ts";
+import { gateReport } from "./gate-report.ts";
 
 export interface Bound {
   readonly props: unknown;
@@ -115,7 +116,7 @@ function select(incoming: Incoming, scope: HttpScope): Outcome {
   const { edge, request, head } = incoming;
   // A Worker may pass on its visitor's headers, which must not select a site or count as those of another edge.
   if (head.binding) return admit(incoming, addressOf(incoming.target.pathname), FROM_CLIENT, scope);
-  const report = incoming.target.pathname === GATE_REPORT_PATH ? gateReport(request) : null;
+  const report = incoming.target.pathname === GATE_REPORT_PATH ? gateReport(request, scope) : null;
   if (report) return report;
   const selected = edge.feature?.select(request, head, scope);
   return selected
