@@ -15,9 +15,11 @@ function lab() {
   const receive = (frames: number, size = 1) => {
     for (let i = 0; i < frames; i++) inbox.receive([{ link: link++, bytes: new Uint8Array(size) }]);
   };
-  const turn = () => timers.splice(0).map((fire) => fire()).length;
+  const fireTimers = () => timers.splice(0).map((fire) => fire()).length;
+  /** Lets the runtime become idle. Returns how many timers have fired. */
+  const turn = (): number => (timers.length === 0 ? 0 : fireTimers() + turn());
   const sizes = () => steps.splice(0).map(({ length }) => length);
-  return { inbox, steps, receive, turn, sizes };
+  return { inbox, steps, receive, fireTimers, turn, sizes };
 }
 
 const SINGLE = Array.from({ length: 2 * MESSAGES_PER_TURN }, () => 1);
@@ -30,7 +32,8 @@ test("LOAD-11: a few frames in each turn never wait, and need few timers", () =>
     expect(sizes()).toEqual([1, 1, 1]);
     timers += turn();
   }
-  expect(timers).toBe(10);
+  // Two for every third turn.
+  expect(timers).toBe(2 * 10);
 });
 
 test("LOAD-11: a backlog takes two steps in each turn, until a turn has none", () => {
@@ -45,6 +48,18 @@ test("LOAD-11: a backlog takes two steps in each turn, until a turn has none", (
   expect(sizes()).toEqual([100, 1, 49, 1]);
   receive(SINGLE.length);
   expect(sizes()).toEqual(SINGLE);
+});
+
+test.each([1, 2, 3, 4, 8, 10])("LOAD-11: a backlog is batched if timers overtake it after every %d steps", (every) => {
+  const { steps, receive, fireTimers, turn, sizes } = lab();
+  for (let frame = 0, firedAt = 0; frame < 150; frame++) {
+    receive(1);
+    if (steps.length < firedAt + every) continue;
+    fireTimers();
+    firedAt = steps.length;
+  }
+  turn();
+  expect(sizes()).toEqual([...SINGLE, 150 - SINGLE.length]);
 });
 
 test("LOAD-11: no event overtakes a frame, and each frame arrives once", () => {

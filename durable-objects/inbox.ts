@@ -1,17 +1,17 @@
 /**
  * Passes events to a hub in their order of arrival, and batches the frames of busy links (LOAD-11).
  *
- * workerd reads a socket for as long as it has data, and only then looks at its other sockets and its timers. If each
- * frame took a step, one link that sends faster than that would shut out all requests and all other links. Collecting a
- * frame is cheap and causes no reply, so the socket runs dry. One step for many frames also needs only one transaction,
- * and sends one frame to each peer.
+ * If each frame took a step, a link that sends faster than that would fall ever further behind, and take the time of
+ * requests and other links. Collecting a frame is cheap and causes no reply, so the socket runs dry. One step for many
+ * frames also needs only one transaction, and sends one frame to each peer.
  */
 import type { DurationMs } from "../hub-core/base/types.ts";
 import type { HubEvent, LinkFrame } from "../hub-core/hub/contract.ts";
 
 /**
- * A hub that gets more messages than this in one turn of the runtime is behind. With fewer, waiting costs more than it
- * saves. Only a timer shows where a turn ends, and timers are expensive, so one is set after this many messages too.
+ * A turn lasts until the sockets have run dry. A hub that gets more messages than this in one turn is behind. With fewer,
+ * waiting costs more than it saves. Only timers show where a turn ends, and they are expensive, so the first one is set
+ * after this many messages too.
  */
 export const MESSAGES_PER_TURN = 8;
 /** A batch of this size does not wait any longer. */
@@ -26,9 +26,11 @@ export class Inbox {
   readonly #hub: InboxHub;
   #batch: LinkFrame[] = [];
   #bytes = 0;
-  /** Messages since the timer was set. Until then, it counts up to 0. */
+  /** Messages since the first timer of the turn was set. Until then, it counts up to 0. */
   #inTurn = -MESSAGES_PER_TURN;
   #wasBehind = false;
+  /** True if a message has arrived since the last timer fired. */
+  #hasReceived = false;
 
   constructor(hub: InboxHub) {
     this.#hub = hub;
@@ -41,7 +43,8 @@ export class Inbox {
       this.#bytes += frame.bytes.length;
     }
     this.#inTurn += 1;
-    if (this.#inTurn === 0) this.#hub.after(0, () => this.#takeTurn());
+    this.#hasReceived = true;
+    if (this.#inTurn === 0) this.#hub.after(0, this.#onTimer);
     const waits = this.#inTurn > (this.#wasBehind ? 0 : MESSAGES_PER_TURN);
     if (!waits || this.#batch.length >= FULL_BATCH.frames || this.#bytes >= FULL_BATCH.bytes) this.#flush();
   }
@@ -52,11 +55,17 @@ export class Inbox {
     this.#hub.feed(event);
   }
 
-  #takeTurn(): void {
-    this.#wasBehind = this.#inTurn > MESSAGES_PER_TURN;
-    this.#inTurn = this.#wasBehind ? -1 : -MESSAGES_PER_TURN;
+  /** A busy workerd also fires timers ahead of messages that wait, so only two timers in a row end a turn. */
+  readonly #onTimer = (): void => {
+    if (this.#hasReceived) {
+      this.#hasReceived = false;
+      this.#hub.after(0, this.#onTimer);
+    } else {
+      this.#wasBehind = this.#inTurn > MESSAGES_PER_TURN;
+      this.#inTurn = this.#wasBehind ? -1 : -MESSAGES_PER_TURN;
+    }
     this.#flush();
-  }
+  };
 
   #flush(): void {
     const [first, ...following] = this.#batch;

@@ -33,7 +33,7 @@ export const MAX_UNREAD_READS = 128;
 const HARMLESS_QUEUE = 128;
 /**
  * The edge answers a report after a call of a hub, which waits behind the runtime's backlog. A simpler request would
- * overtake that backlog, and let thousands of requests pile up.
+ * overtake that backlog, and let hundreds of requests pile up.
  */
 export const PROBE = reportOf({});
 

@@ -7,7 +7,7 @@ import { within } from "../../../lib/waits.ts";
 import { countShed } from "../../base/shed.ts";
 import type { RequestScope } from "../filters/request-scope.ts";
 
-/** The gate holds requests back until it has the answer, which a hub that hangs must not do for ever. */
+/** The gate holds requests back until it has the answer, so a hub that hangs may delay it only this long. */
 export const HUB_ANSWERS_WITHIN_MS: DurationMs = 1_000;
 
 /** Returns null if the request comes from anyone but the gate. */
