@@ -5,7 +5,7 @@ export const IS_WORKER = "WebSocketPair" in globalThis;
 export const IS_BROWSER = typeof navigator !== "undefined" && /^Mozilla\//.test(navigator.userAgent);
 
 /** The version must match package.json, which a test verifies. */
-export const USER_AGENT = "mpreg/0.6.0";
+export const USER_AGENT = "mpreg/0.7.0";
 
 /**
  * Adds our `User-Agent` unless there is one, because Cloudflare may challenge requests with a missing or generic one.

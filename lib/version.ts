@@ -1,5 +1,5 @@
 /** Must match package.json, which a test verifies. */
-export const SOFTWARE_VERSION = "0.6.0";
+export const SOFTWARE_VERSION = "0.7.0";
 
 /** Cloudflare may challenge a request without a `User-Agent`, and the runtime's `fetch` adds none. */
 export const USER_AGENT = `mpreg/${SOFTWARE_VERSION}`;

@@ -291,10 +291,10 @@ test.each([
 });
 
 test("init says that a tarball outside the project is missing on other machines", async () => {
-  write({ "new/package.json": '{ "dependencies": { "mpreg": "file:../mpreg-0.6.0.tgz" } }' });
+  write({ "new/package.json": '{ "dependencies": { "mpreg": "file:../mpreg-0.7.0.tgz" } }' });
   process.chdir(join(top, "new"));
   await run("init --federation");
-  expect(errors).toContain("run npm install ./mpreg-0.6.0.tgz, and commit it");
+  expect(errors).toContain("run npm install ./mpreg-0.7.0.tgz, and commit it");
 });
 
 test.each(["agent --config cluster.yaml", "expose 3000 --service web --id a --place Portland --host web.localhost"])(

@@ -88,7 +88,7 @@ const RULES: readonly Rule[] = [
       "npx mpreg status",
       "npm install -g mpreg",
       "npm i mpreg-client",
-      "npm install ../mpreg-0.6.0.tgz\nnpx mpreg init\n",
+      "npm install ../mpreg-0.7.0.tgz\nnpx mpreg init\n",
     ],
   },
   {

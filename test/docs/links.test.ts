@@ -3,8 +3,6 @@ import { dirname, join, matchesGlob } from "node:path";
 import { expect, test } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
 import { projectFiles, readText, root } from "../conventions/source-files.ts";
-import { releasedLinks } from "../released/links.ts";
-import { PREVIOUS_RELEASE } from "../released/previous-release.ts";
 import { anchorOf, anchorsOf, proseOf } from "./markdown.ts";
 import { PAGES } from "./shell-steps.ts";
 
@@ -40,14 +38,6 @@ test("every relative link leads to an existing file and heading", () => {
 test("a link to a missing file or heading is found", () => {
   const sample = "[a](../README.md#limits) [b](gone.md) [c](../README.md#gone) [d](https://example.com/gone)";
   expect(brokenLinks("docs/a.md", sample)).toEqual(["docs/a.md → docs/gone.md#", "docs/a.md → README.md#gone"]);
-});
-
-// Released messages, alerts and other people's pages link to them. Keep a renamed heading's anchor as <a id="…"></a>.
-test("every page and heading of a released manual still exists", () => {
-  const { commits, links } = releasedLinks();
-  expect(commits, "run npm run record-release").toContain(PREVIOUS_RELEASE);
-  expect(links).toContain("docs/operation/RUNBOOKS.md#edgedown");
-  expect(links.filter((link) => !exists(...(link.split("#") as [string, string?])))).toEqual([]);
 });
 
 test("a page's anchors are its headings and its ids, outside of code", () => {

@@ -14,8 +14,6 @@ import { PATIENCE_MS } from "./questions.ts";
 const HUBS = ["old", "new"] as const;
 type Hub = (typeof HUBS)[number];
 const HOUR_MS = 3_600_000;
-/** Only the built package of a release loads these, and this test runs its sources. */
-const POLYFILLS = ["core-js", "@photostructure/sqlite"];
 
 function listPackages(root: string): string[] {
   const { dependencies, devDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
@@ -31,7 +29,7 @@ test("decisions and keys pass between the previous release and this build, and o
     rmSync(released, { recursive: true, maxRetries: 5 });
   });
   // A package that is merely left over in node_modules would be missing on a new machine.
-  const needed = listPackages(released).filter((name) => !POLYFILLS.includes(name));
+  const needed = listPackages(released);
   expect(listPackages(join(import.meta.dirname, "../.."))).toEqual(expect.arrayContaining(needed));
 
   const ports = { old: await freePort(), new: await freePort() };

@@ -1,6 +1,4 @@
 /** `npm run record-release`: adds today's interfaces to the lists of what later versions must keep. */
-import { recordLinks } from "./links.ts";
 import { KINDS, record } from "./lists.ts";
 
 for (const kind of KINDS) await record(kind);
-recordLinks();

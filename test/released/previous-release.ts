@@ -1,2 +1,2 @@
 /** The commit of the newest release. */
-export const PREVIOUS_RELEASE = "f29ca6fb";
+export const PREVIOUS_RELEASE = "a180a005";

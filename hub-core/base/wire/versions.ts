@@ -60,7 +60,7 @@ export const EXTENSIONS_SINCE = 16;
 export const RECEIPTS_SINCE = 16;
 export const WINDOW_PLANS_SINCE = 16;
 /** The newest version of the previous release, which must read the stored records and slices after a rollback. */
-export const RELEASED_VERSION = 16;
+export const RELEASED_VERSION = 17;
 
 export interface VersionRange {
   readonly oldest: number;
