@@ -22,8 +22,8 @@ export function changeable(response: Response): Response {
   return Object.defineProperties(copy, { url: { value: url }, redirected: { value: redirected } });
 }
 
-/** A program's own `fetch`, or a binding of Miniflare, may return a class of its own, which needs no copy. */
-function isFrozen(headers: Headers): boolean {
+/** True for headers that the runtime has received. A program's own `fetch`, or a binding of Miniflare, may return others. */
+export function isFrozen(headers: Headers): boolean {
   try {
     headers.delete("x-mpreg-absent");
     return false;

@@ -320,6 +320,6 @@ test("a proxied POST is not repeated if its answer redirects to an address that 
     response.writeHead(response.req.method === "POST" ? 303 : 200, { location: NOWHERE }).end(),
   );
   const order = connect({ edges: [NOWHERE, edge.url] }).fetch("shop", "/orders", { method: "POST", body: "{}" });
-  await expect(order).rejects.toThrow(UnreachableError);
-  expect(edge.asked.map(({ line }) => line)).toEqual(["POST /proxy/shop/orders", "GET /health"]);
+  await expect(order).rejects.toMatchObject({ name: "TypeError", cause: { code: "ECONNREFUSED" } });
+  expect(edge.asked.map(({ line }) => line)).toEqual(["POST /proxy/shop/orders"]);
 });

@@ -15,6 +15,7 @@ function edgesThat(...answers: (Response | Error)[]) {
   const fetch = async (url: string, init: RequestInit) => {
     if (url.endsWith("/health")) return new Response();
     const request = new Request(url, init);
+    request.signal.throwIfAborted();
     sent.push({ url, body: await request.text(), headers: Object.fromEntries(request.headers) });
     const answer = answers.shift() ?? new Response();
     return answer instanceof Error ? Promise.reject(answer) : answer;
@@ -99,17 +100,72 @@ test("a visitor's upload that breaks off aborts the call, and does not end like 
   await expect(connect({ binding: { fetch } }).fetch("shop", upload)).rejects.toThrow("the visitor has left");
 });
 
-test("a Request with another path keeps its body and its routing headers, but cannot state who sends it", async () => {
-  const { sent, mpreg } = edgesThat();
-  const forged = {
-    "x-mpreg-authorization": "theirs",
-    "x-mpreg-client-address": "192.0.2.1",
-    "x-mpreg-position": "1,2",
+const FORGED = {
+  "x-mpreg-authorization": "theirs",
+  "x-mpreg-client-address": "192.0.2.1",
+  "x-mpreg-origin": "https://bank.example",
+  "x-mpreg-position": "1,2",
+  "x-mpreg-namespace": "internal",
+  "X-MPREG-Version": "2",
+  cookie: "basket=7",
+};
+
+/** Like the headers of a request that a Worker has received. */
+class ReceivedHeaders extends Headers {
+  override delete = () => {
+    throw new TypeError("Can't modify immutable headers.");
   };
-  await mpreg.fetch("shop", "/v2", order({ headers: { ...forged, "x-mpreg-version": "2" } }));
-  const own = Object.entries(sent[0]?.headers ?? {}).filter(([name]) => name.startsWith("x-mpreg-"));
-  expect(Object.fromEntries(own)).toEqual({ "x-mpreg-authorization": "Bearer ours", "x-mpreg-version": "2" });
-  expect(sent).toMatchObject([{ url: "http://a/proxy/shop/v2", body: "books" }]);
+}
+
+test.each([
+  ["a request", "/orders?n=2", (mpreg) => mpreg.fetch("shop", order({ headers: FORGED }))],
+  ["a path and a request", "/v2", (mpreg) => mpreg.fetch("shop", "/v2", order({ headers: FORGED }))],
+  [
+    "a path and received headers",
+    "/v2",
+    (mpreg) => mpreg.fetch("shop", "/v2", { method: "POST", body: "books", headers: new ReceivedHeaders(FORGED) }),
+  ],
+  [
+    "a request and received headers",
+    "/orders?n=2",
+    (mpreg) => mpreg.fetch("shop", order(), { headers: new ReceivedHeaders(FORGED) }),
+  ],
+] as [string, string, (mpreg: ReturnType<typeof connect>) => Promise<Response>][])(
+  "CLIENT-6: with %s, a visitor's x-mpreg-* headers choose nothing",
+  async (_, path, forward) => {
+    const { sent, mpreg } = edgesThat();
+    await forward(mpreg);
+    const { "x-mpreg-origin": origin = "https://shop.example", ...headers } = sent[0]?.headers ?? {};
+    const steering = Object.entries(headers).filter(([name]) => name.startsWith("x-mpreg-"));
+    expect([origin, steering]).toEqual(["https://shop.example", [["x-mpreg-authorization", "Bearer ours"]]]);
+    expect(sent).toMatchObject([{ url: `http://a/proxy/shop${path}`, body: "books", headers: { cookie: "basket=7" } }]);
+  },
+);
+
+test("after a path and a request, the fourth argument has the program's own headers and signal", async () => {
+  const { sent, mpreg } = edgesThat();
+  await mpreg.fetch("shop", "/v2", order({ headers: FORGED }), { headers: { "x-mpreg-version": "1" } });
+  expect(sent).toMatchObject([{ url: "http://a/proxy/shop/v2", body: "books", headers: { "x-mpreg-version": "1" } }]);
+  const signal = AbortSignal.abort(new Error("mine"));
+  await expect(mpreg.fetch("shop", "/v2", order(), { signal })).rejects.toThrow("mine");
+});
+
+test("after a request, another request or another option is refused", async () => {
+  const { sent, mpreg } = edgesThat();
+  const calls = [
+    mpreg.fetch("shop", order(), order({ headers: FORGED })),
+    mpreg.fetch("shop", "/v2", order(), order({ headers: FORGED })),
+    mpreg.fetch("shop", "/v2", order(), { method: "PUT" } as RequestInit),
+  ];
+  for (const call of calls) await expect(call).rejects.toThrow("takes only headers and signal");
+  expect(sent).toEqual([]);
+});
+
+test("a program's own call is recognisable as mpreg.fetch, and says whether it was redirected", async () => {
+  const { sent, mpreg } = edgesThat(new Response(), redirect("next"));
+  const responses = [await mpreg.fetch("shop", "/"), await mpreg.fetch("shop", "/")];
+  expect(responses.map(({ redirected }) => redirected)).toEqual([false, true]);
+  expect(sent.map(({ headers }) => headers["x-mpreg-authorization"])).toEqual(Array(3).fill("Bearer ours"));
 });
 
 test.each(["http://other.example/", "/api/state/k"])("a redirect to %s gets no credentials", async (location) => {

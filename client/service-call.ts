@@ -2,7 +2,7 @@
 
 import type { CodeOf } from "../hub-core/base/error-codes.ts";
 import { limitCodings } from "../lib/http/codings.ts";
-import { changeable } from "./changeable-response.ts";
+import { changeable, isFrozen } from "./changeable-response.ts";
 import { NOT_RUNNING, problemOf } from "./errors.ts";
 import type { Failover, SendOptions } from "./failover.ts";
 import type { FlagCarrier } from "./flags.ts";
@@ -12,59 +12,75 @@ import { dataCentreHint, positionOf } from "./route.ts";
 import { IS_BROWSER, IS_WORKER } from "./runtime.ts";
 import { SERVICE_WITHIN_MS } from "./timeouts.ts";
 
+/** The caller's own additions to a request that it forwards. */
+export type ForwardOptions = Pick<RequestInit, "headers" | "signal">;
+
 export interface ServiceMethods {
   /**
    * Calls the service through the edge's proxy, which picks the best cluster and fails over. `target` is a path, or a
-   * visitor's request to forward. The `x-mpreg-*` headers of such a target are dropped, so name yours in `init`.
+   * visitor's request to forward. The `x-mpreg-*` headers of a request are dropped, so name yours in `init`.
    * Middleware may change the headers of the response.
    * @example mpreg.fetch("checkout", request)
    */
   fetch(service: string, target: string | Request, init?: RequestInit | Request): Promise<Response>;
+  /**
+   * Forwards a visitor's request to another path.
+   * @example mpreg.fetch("checkout", "/v2/basket", request, { headers: { "x-mpreg-version": "^2" } })
+   */
+  fetch(service: string, path: string, request: Request, init?: ForwardOptions): Promise<Response>;
 }
 
-/** These describe the visitor's connection, or are this client's to set. */
-const NOT_FORWARDED =
-  /^(?:host|connection|keep-alive|transfer-encoding|expect|x-mpreg-(?:authorization|origin|position|client-address))$/;
-/** With this program's rights, a visitor could otherwise choose a namespace or a version. */
+/**
+ * These describe the visitor's connection, or steer MPREG. With this program's rights, a visitor could otherwise choose
+ * a namespace or a version.
+ */
 const NOT_FROM_VISITOR = /^(?:(?:host|connection|keep-alive|transfer-encoding|expect)$|x-mpreg-)/;
 /** As in the Fetch standard. */
 const MAX_REDIRECTS = 20;
 
 export function serviceFetch(edges: Failover, carry: FlagCarrier): ServiceMethods["fetch"] {
-  return async (service, target, init) => {
-    const given = init ?? {};
+  return async (service: string, target: string | Request, init?: RequestInit | Request, added?: ForwardOptions) => {
     if (isRequest(service as never)) throw new TypeError("the first argument of fetch must be a service's name");
-    if (typeof target === "string")
-      return changeable(
-        await (isRequest(given)
-          ? forward(edges, proxyPath(service, target), given, NOT_FORWARDED, given.redirect)
-          : callService(edges, proxyPath(service, target), given)),
-      );
+    if (typeof target === "string") {
+      const path = proxyPath(service, target);
+      if (isRequest(init)) return changeable(await forward(edges, path, init, init.redirect, checked(added)));
+      return changeable(await callService(edges, path, { ...init, headers: ownHeaders(init?.headers) }));
+    }
     if (!isRequest(target)) throw new TypeError("the second argument of fetch must be a path or a Request");
-    if (Object.keys(given).some((name) => name !== "headers" && name !== "signal"))
-      throw new TypeError("after a Request, fetch takes only headers and signal: pass new Request(request, options)");
+    const options = checked(init);
     // Unlike `search`, this keeps a lone question mark.
-    const path = new URL(target.url).href.replace(/^.*?\/\/[^/]*|#.*/g, "");
-    return carry((note) =>
-      forward(edges, proxyPath(service, path), target, NOT_FROM_VISITOR, "manual", given as RequestInit, note).then(
-        changeable,
-      ),
-    );
+    const path = proxyPath(service, new URL(target.url).href.replace(/^.*?\/\/[^/]*|#.*/g, ""));
+    return carry((note) => forward(edges, path, target, "manual", options, note).then(changeable));
   };
+}
+
+function checked(given: RequestInit | Request | null | undefined): ForwardOptions {
+  if (isRequest(given) || Object.keys(given ?? {}).some((name) => name !== "headers" && name !== "signal"))
+    throw new TypeError("after a Request, fetch takes only headers and signal: pass new Request(request, options)");
+  return given ?? {};
+}
+
+/** A program cannot change the headers that the runtime has received, so none of those is the program's own. */
+function ownHeaders(given: RequestInit["headers"] = {}): NonNullable<RequestInit["headers"]> {
+  return given instanceof Headers && isFrozen(given) ? visitorsHeaders(given) : given;
+}
+
+function visitorsHeaders(received: Headers): Headers {
+  // In a Worker, only a copy of the whole keeps the bytes of a value that is not UTF-8.
+  const headers = new Headers(received);
+  for (const name of [...headers.keys()]) if (NOT_FROM_VISITOR.test(name)) headers.delete(name);
+  return headers;
 }
 
 async function forward(
   edges: Failover,
   path: string,
   request: Request,
-  dropped: RegExp,
   redirect: Request["redirect"],
-  added: RequestInit = {},
+  added: ForwardOptions,
   note?: object,
 ): Promise<Response> {
-  // In a Worker, only a copy of the whole keeps the bytes of a value that is not UTF-8.
-  const headers = new Headers(request.headers);
-  for (const name of [...headers.keys()]) if (dropped.test(name)) headers.delete(name);
+  const headers = visitorsHeaders(request.headers);
   limitCodings(headers, request);
   const position = positionOf(request);
   if (position) headers.set("x-mpreg-position", `${position.lat},${position.lon}`);
@@ -73,7 +89,7 @@ async function forward(
   if (address) headers.set("x-mpreg-client-address", address);
   else headers.delete("cf-connecting-ip");
   if (redirect === "manual") headers.set("x-mpreg-origin", new URL(request.url).origin);
-  if (added.headers) for (const [name, value] of inUtf8(added.headers)) headers.set(name, value);
+  if (added.headers) for (const [name, value] of inUtf8(ownHeaders(added.headers))) headers.set(name, value);
   const hasNoBody = /^(GET|HEAD)$/.test(request.method);
   // No `fetch` can send on such a body, so the client answers as an edge would. A gateway from HTTP/2 may add an empty one.
   if (hasNoBody && (await request.body?.getReader().read())?.value) {
@@ -128,8 +144,8 @@ async function callService(
     // Throws for invalid options, such as a GET with a body. The same error from `fetch` would count as an outage.
     new Request("http://edge", { ...init, headers: {}, signal: null, body: (init.body ?? null) === null ? null : "" });
   }
-  // In a browser, each service would have to allow the header in its CORS preflight.
-  const separatesToken = !IS_BROWSER && (sending.isForwarded || new Headers(init.headers).has("authorization"));
+  // The edge recognises `mpreg.fetch` by that header. In a browser, each service would have to allow it in its preflight.
+  const separatesToken = !IS_BROWSER;
   const options = { isStream: true, isProxied: true, withinMs: SERVICE_WITHIN_MS, ...sending, separatesToken };
   // A long stream can be sent only once, and workerd reports a refused connection like a broken one.
   const hasOneChance = (IS_WORKER && !edges.isBound) || init.body instanceof ReadableStream;
@@ -140,7 +156,8 @@ async function callService(
   for (let hops = 0; hops <= MAX_REDIRECTS; hops++) {
     const response = await edges.send(path, { ...init, redirect: "manual" }, options);
     const location = response.headers.get("location");
-    if (location === null || ![301, 302, 303, 307, 308].includes(response.status)) return response;
+    if (location === null || ![301, 302, 303, 307, 308].includes(response.status))
+      return hops > 0 ? asRedirected(response) : response;
     const base = edges.urlOf(response);
     const { href } = new URL(location, base + path);
     const prefix = new URL(`${base}/proxy/`).href;
@@ -149,10 +166,14 @@ async function callService(
     await response.body?.cancel();
     init = redirected(init, response.status, isProxied);
     if (init.body instanceof ReadableStream) init.body = (await sending.bodyAgain?.()) ?? init.body;
-    if (!isProxied) return edges.fetchElsewhere(href, init);
+    if (!isProxied) return asRedirected(await edges.fetchElsewhere(href, init));
     path = `/proxy/${href.slice(prefix.length)}`;
   }
   throw new TypeError(`${path} has redirected more than ${MAX_REDIRECTS} times`);
+}
+
+function asRedirected(response: Response): Response {
+  return Object.defineProperty(response, "redirected", { value: true });
 }
 
 /** An edge can read headers only as UTF-8, but outside a Worker `fetch` sends one byte for each character. */
