@@ -27,7 +27,9 @@ test("ROUTE-99: an isolate that began with an older stored copy takes the cluste
     return fromStoredSlice(toStoredSlice(completed(answer, null)));
   };
   const [older, newer] = [restoredWith("https://old.example"), restoredWith("https://new.example")];
-  expect(atob(completed(newer, older).sections[0]?.items ?? "")).toContain("new.example");
+  const held = completed(newer, older).sections.map(({ items = "" }) => atob(items));
+  expect(held.join()).toContain("new.example");
+  expect(held.join()).not.toContain("old.example");
 });
 
 test("ROUTE-99: an answer with a lower revision and an earlier time is behind, until it shows that the hubs were rewound", () => {
