@@ -1,6 +1,7 @@
 /** The URL of the request that a proxy sends to a cluster, and what a proxy reads from the client's headers. */
 import { decodeJwt } from "jose";
 import type { Federation } from "../../hub-core/base/config/index.ts";
+import { isForAudience } from "../../hub-core/base/network/audience.ts";
 import { isForFederation, isIssuer, type OidcConfig } from "../../hub-core/base/network/oidc.ts";
 import type { Problem } from "../../hub-core/base/problem.ts";
 import { bearerToken, TOKEN_HEADER } from "../http/bearer-token.ts";
@@ -96,9 +97,9 @@ export function peerOf(cf: Request["cf"]): string | null {
 function isOurs(token: string | null, { issuer, audience, oidc }: OwnTokens): boolean {
   if (token?.split(".").length !== 3) return false;
   try {
-    const { iss, aud, azp } = decodeJwt(token);
-    if (oidc && isIssuer(iss, oidc) && isForFederation({ aud, azp }, oidc)) return true;
-    return iss === issuer && (audience === null || [aud].flat().includes(audience));
+    const claims = decodeJwt(token);
+    if (oidc && isIssuer(claims.iss, oidc) && isForFederation(claims, oidc)) return true;
+    return claims.iss === issuer && isForAudience(claims, audience);
   } catch {
     // Not a JWT, so the token must be meant for the service.
     return false;

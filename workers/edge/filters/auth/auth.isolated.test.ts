@@ -129,6 +129,23 @@ test("a token is for its issuer's federation, and for its audience where there i
   expect(await reasonFor(await token({ aud: ["shop", "mpreg"] }), keysWith(), strict)).toBe("good");
 });
 
+test.each([
+  [{}, true],
+  [{ aud: "mpreg" }, true],
+  [{ aud: ["shop", "mpreg"], azp: "ci" }, true],
+  [{ client_id: "mpreg" }, true],
+  [{ aud: "https://wiki.example" }, false],
+  [{ aud: ["shop", "bank"] }, false],
+  [{ aud: "wiki", azp: "mpreg" }, false],
+  [{ aud: "" }, false],
+  [{ aud: [], azp: "wiki" }, false],
+  [{ azp: "wiki" }, false],
+  [{ client_id: "wiki" }, false],
+])("without an audience in the file, the issuer's token with %j is accepted: %s", async (claims, isAccepted) => {
+  const reason = await reasonFor(await token(claims));
+  expect(reason).toMatch(isAccepted ? /^good$/ : /another audience.*set security.authentication.audience/);
+});
+
 test("a malformed restriction is rejected instead of ignored", async () => {
   for (const namespaces of [{ all: true }, ["a/b"], ["*a"], ["a b"], Array(65).fill("a")])
     expect(await reasonFor(await token({ namespaces })), JSON.stringify(namespaces)).toContain("namespaces");

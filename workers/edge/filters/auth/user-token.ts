@@ -3,6 +3,7 @@ import type { JWTPayload } from "jose";
 import { BoundedMap } from "../../../../hub-core/base/bounded-map.ts";
 import type { SecurityConfig } from "../../../../hub-core/base/config/index.ts";
 import { namesFault } from "../../../../hub-core/base/namespaces.ts";
+import { DEFAULT_AUDIENCE, isForAudience } from "../../../../hub-core/base/network/audience.ts";
 import { isForFederation } from "../../../../hub-core/base/network/oidc.ts";
 import { DEFAULT_NAMESPACE, type DurationMs, type Millis } from "../../../../hub-core/base/types.ts";
 import type { Awaitable } from "../../../base/awaitable.ts";
@@ -125,14 +126,16 @@ async function judge(token: string, keys: TokenKeys, rules: TokenRules): Promise
 
 /** Checks that the token is from a trusted issuer, and for this federation. */
 function addressFault({ claims, signer }: Signed, { issuer, audience, oidc }: TokenRules): string | null {
-  const isOurs = claims.iss === issuer && (audience === null || [claims.aud].flat().includes(audience));
+  const isOurs = claims.iss === issuer && isForAudience(claims, audience);
   if (signer === "provider" && oidc) {
     // `issuer` and `audience` may name the same provider, for the tokens of programs.
     if (isForFederation(claims, oidc) || (isOurs && audience !== null)) return null;
     return `the token is for another audience (aud) than ${oidc.audience ?? oidc.clientId}`;
   }
   if (claims.iss !== issuer) return `the token is from another issuer (iss) than ${issuer}`;
-  return isOurs ? null : `the token is for another audience (aud) than ${audience}`;
+  if (isOurs) return null;
+  if (audience !== null) return `the token is for another audience (aud) than ${audience}`;
+  return `the token is for another audience (aud) than ${DEFAULT_AUDIENCE}. If its audience is your name for this federation, set security.authentication.audience to that name`;
 }
 
 function timeFault({ exp, nbf, iat }: JWTPayload, { clockToleranceMs }: TokenRules, now: Millis): string | null {

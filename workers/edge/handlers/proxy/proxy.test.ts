@@ -81,14 +81,14 @@ test("hop-by-hop headers, internal headers and federation tokens are stripped", 
   expect(passesOf(of({ via: "1.1 mpreg, 1.0 other" }))).toBe(2);
 });
 
-test("where tokens of this federation have an audience, those that its issuer made for others go on", () => {
-  const tokens = { issuer: ISSUER, audience: "mpreg" };
+test.each(["mpreg", null])("with the audience %s, the tokens that the issuer made for others go on", (audience) => {
+  const tokens = { issuer: ISSUER, audience };
   const goesOn = (aud: unknown): boolean => {
     const headers = { authorization: `Bearer ${btoa("{}")}.${btoa(JSON.stringify({ iss: ISSUER, aud }))}.x` };
     return upstreamHeaders(new Request(ASKED, { headers }), ASKED, { ...PASSING, tokens }).has("authorization");
   };
   expect(["mpreg", ["shop", "mpreg"]].map(goesOn)).toEqual([false, false]);
-  expect(["shop", ["shop"], undefined].map(goesOn)).toEqual([true, true, true]);
+  expect(["shop", ["shop"], undefined].map(goesOn)).toEqual([true, true, audience !== null]);
 });
 
 test("the last address in x-forwarded-for is whoever connected, whatever a client says", () => {
