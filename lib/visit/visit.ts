@@ -56,6 +56,9 @@ export interface VisitedService {
   readonly isSandboxed?: boolean;
 }
 
+/** The keys of a service's declaration that say who reaches it with which secrets. */
+export type ServiceAccess = Pick<ServiceRules, "public" | "request_headers">;
+
 /** The keys of a service's declaration that concern the choice of an endpoint. */
 export type DeclaredService = Pick<
   ServiceRules,

@@ -79,7 +79,7 @@ test("a first proxied request adds only the proxy", () => {
   const proxy = ["workers/edge/handlers/proxy/passage.ts"];
   const [route, loaded] = [loadedWith(...FIRST_ROUTE), loadedWith(...FIRST_ROUTE, ...proxy)];
   expect(packagesOf(loaded)).toEqual(packagesOf(route));
-  expect(bytesOf(loaded) - bytesOf(route)).toBeLessThan(87_000);
+  expect(bytesOf(loaded) - bytesOf(route)).toBeLessThan(96_000);
 });
 
 /** The bytes of a module that come from source files in `folder`. */

@@ -141,7 +141,7 @@ export const SERVICE = {
   ),
   request_headers: secret(
     requestHeadersSchema.default({}),
-    "Headers that are added to each visitor's request, but not to health checks.",
+    "Headers that sites and [`mpreg.fetch`](../operation/SECURITY.md#refuse-requests-that-bypass-your-worker) add to each request. Health checks do not get them.",
     {
       edges: true,
       sentTo: "the service's clusters",
@@ -170,7 +170,7 @@ export const SERVICE = {
   ),
   public: plain(
     z.boolean().default(false),
-    "With `true`, `/proxy` adds `request_headers` too, and uses [tunnels](../guides/PRIVATE-NETWORKS.md#tunnels) and private networks.",
+    "With `true`, `mpreg.fetch` and `/proxy` use [tunnels](../guides/PRIVATE-NETWORKS.md#tunnels) and private networks, and `/proxy` adds `request_headers` for every caller with a token.",
     EDGES,
   ),
   passive_health: plain(

@@ -7,7 +7,7 @@ import type { IsolateClock } from "../../../lib/isolate-clock.ts";
 import type { Trail } from "../../../lib/proxy/trail.ts";
 import type { LeaseKeeper, LeaseSource, ValidLease } from "../../../lib/single-active/lease-keeper.ts";
 import type { HubExchange } from "../../../lib/visit/source.ts";
-import type { DeclaredService } from "../../../lib/visit/visit.ts";
+import type { DeclaredService, ServiceAccess } from "../../../lib/visit/visit.ts";
 import type { HubClient, SyncPart } from "../replica/index.ts";
 
 export type StateOf = (env: Env, deployment: Deployment, clock: IsolateClock) => FeatureState;
@@ -34,10 +34,8 @@ export interface RulesOfServices {
   isSingleActive(namespace: string | null, service: string): boolean;
   /** True if the name could be the last or the next one of such a service. */
   mayBeRenamed(namespace: string | null, service: string): boolean;
-  /** Undefined unless the proxy may add headers to the service's requests and use its tunnels. */
-  proxyHeaders(namespace: string, service: string): Readonly<Record<string, string>> | undefined;
   /** Undefined if no sites file declares the service. */
-  declared(namespace: string, service: string): DeclaredService | undefined;
+  declared(namespace: string, service: string): (DeclaredService & ServiceAccess) | undefined;
   /** Signs the affinity cookies of the namespace's services. */
   cookieKey(namespace: string): string | undefined;
   /** The proxy's settings with the service's own limits, if it has any. */

@@ -10,8 +10,6 @@ import { isSingleActive, singleActiveNames } from "../../../hub-core/services/st
 import { ACTIVE_SINCE } from "../../../hub-core/services/versions.ts";
 import type { RulesOfServices, ServiceProxySettings } from "../isolate/feature-state.ts";
 
-type HeaderValues = Readonly<Record<string, string>>;
-
 export class HeldSites implements AllRules, RulesOfServices {
   readonly digest: AllRules["digest"];
   readonly rules: AllRules["rules"];
@@ -53,15 +51,6 @@ export class HeldSites implements AllRules, RulesOfServices {
   mayBeRenamed(namespace: string | null, service: string): boolean {
     const within = namespace ?? DEFAULT_NAMESPACE;
     return this.singleActive.has(within) && !this.#declared.has(`${within}/${service}`);
-  }
-
-  /**
-   * Undefined unless the sites file says `public: true`. `/proxy` is open to everyone, so only then does it add a
-   * service's headers and use its tunnels.
-   */
-  proxyHeaders(namespace: string, service: string): HeaderValues | undefined {
-    const rules = this.#declared.get(`${namespace}/${service}`);
-    return rules?.public ? rules.request_headers : undefined;
   }
 
   proxySettings(namespace: string, service: string, proxy: Settings["proxy"]): ServiceProxySettings | undefined {

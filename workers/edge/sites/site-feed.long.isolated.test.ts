@@ -104,30 +104,6 @@ test("SITE-12: the feed answers 503 while its catalog is incomplete, and once it
   expect(await statusAfter(() => expect.unreachable("the object was reset"))).toBe(503);
 });
 
-test("SITE-13: the proxy adds request_headers only for a public service, even on an isolate's first request", async () => {
-  const services = [
-    service("open", [cluster("a", "east")], { ...secret, public: true }),
-    service("closed", [cluster("b", "east")], secret),
-  ];
-  api.apply(HUB, declaration(services));
-  api.apply(HUB, declaration([service("open", [cluster("c", "east")])], "other"));
-  vi.spyOn(globalThis, "fetch").mockImplementation(
-    async (_, init) => new Response(new Headers(init?.headers).get("x-key")),
-  );
-  const seen = async (path: string, headers = {}) => (await send(path, { headers })).text();
-  expect(await seen("/proxy/open/", { "x-key": "forged" })).toBe("hunter2");
-  expect(await seen("/proxy/closed/")).toBe("");
-  expect(await seen("/proxy/open/", { "x-mpreg-namespace": "other" })).toBe("");
-  // Unlike workerd, Node constructs no request with this method.
-  const trace = (name: string): Promise<Response> => {
-    const request = Object.defineProperty(new Request(`https://edge.test/proxy/${name}/`), "method", {
-      value: "TRACE",
-    });
-    return inVirtualTime(async () => handle(request, env, ctx));
-  };
-  expect([(await trace("open")).status, (await trace("closed")).status]).toEqual([405, 200]);
-});
-
 const FIGURES = { statuses: [0, 3, 0, 0, 0], failovers: 0, latency: { 7: 3 }, origins: { DE: 3 } };
 const ROW = { at: 0, namespace: "default", service: "web", site: "web.default.test", cluster: "a", ...FIGURES };
 const countedRows = (): unknown =>

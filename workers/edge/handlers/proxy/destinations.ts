@@ -29,7 +29,7 @@ const FURTHER_CANDIDATES = 8;
 export const CURRENT_MS: DurationMs = 1_000;
 const MAX_DECODED = 256;
 
-/** `/proxy` is open to everyone, so it enters a private network only for a service that `isPublic`. */
+/** `/proxy` may be open to everyone, so it enters a private network only for a service that `isPublic`. */
 export function reachFor({ deployment, clusters, privateNetworks: networks }: Call["env"], isPublic: boolean): Reach {
   return { ...reachOf(deployment, clusters), networks, mayEnter: isPublic };
 }

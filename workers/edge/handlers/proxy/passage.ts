@@ -15,14 +15,21 @@ import { attemptsOf, marked, type ProblemAnswer } from "../../../../lib/visit/pr
 import { type Door, ProxiedVisit } from "../../../../lib/visit/proxied-visit.ts";
 import { type StatedVisitor, visitOfCaller, visitOfStated } from "../../../../lib/visit/proxy-call.ts";
 import { FETCH_RULES, PROTECTED_RULES, PROXY_RULES, type VisitRules } from "../../../../lib/visit/rules.ts";
-import { defaultService, type Visit, type VisitedService } from "../../../../lib/visit/visit.ts";
+import {
+  type DeclaredService,
+  defaultService,
+  type ServiceAccess,
+  type Visit,
+  type VisitedService,
+} from "../../../../lib/visit/visit.ts";
 import { FetchTransport } from "../../../base/proxy/transport.ts";
 import { opens } from "../../filters/auth/index.ts";
 import type { Call, EdgeBindings } from "../../filters/edge-env.ts";
 import { networkOf } from "../../filters/http/client-rate.ts";
-import { defect, type HttpProblem, type RequestHead } from "../../filters/http/index.ts";
+import { defect, type HeaderReader, type HttpProblem, type RequestHead } from "../../filters/http/index.ts";
 import { questionOf } from "../routing/route/index.ts";
 import { CANDIDATES } from "./destinations.ts";
+import { getsSecrets, identifyForSecrets } from "./secrets.ts";
 import { affinityOf } from "./sessions.ts";
 import { EdgeSource } from "./source.ts";
 import { isGateway, statesAddress, visitorOf } from "./visitor.ts";
@@ -63,7 +70,11 @@ export async function carry(c: Call, proxied: Proxied): Promise<Response> {
   const namespace = question.namespace ?? DEFAULT_NAMESPACE;
   // The first requests of an isolate arrive before the rules of services.
   if (env.feature?.rules === null) await env.mirrored(name);
-  const { service: declared, isPublic } = serviceOf(env, namespace, name, prefix, stated !== null);
+  const declaration = env.feature?.rules?.declared(namespace, name);
+  const refusal = declaration && (await identifyForSecrets(c, head.headers, declaration));
+  if (refusal) return sendProblem(refusal);
+  const isPublic = declaration?.public === true;
+  const declared = serviceOf(env, head.headers, { namespace, name, prefix }, declaration, stated !== null);
   const traced = { id: visit.id, host: "", method: visit.method, path: url.pathname, arrivedAt: Date.now() };
   const trail = new Trail(traced, namespace, name);
   env.paths.location.observe({ headers: head.headers, binding: env.binding }, request.cf);
@@ -136,26 +147,23 @@ async function hasNoPublicCopy(env: EdgeBindings, { trail, health }: EdgeSource)
   return cluster !== undefined && health?.endpoints.arePrivate === true;
 }
 
-/** `/proxy` is open to everyone, so only a public service gets its secrets, its tunnels and its private networks. */
 function serviceOf(
-  { feature, deployment }: EdgeBindings,
-  namespace: string,
-  name: string,
-  prefix: string,
+  env: EdgeBindings,
+  headers: HeaderReader,
+  { namespace, name, prefix }: Pick<VisitedService, "namespace" | "name" | "prefix">,
+  declaration: (DeclaredService & ServiceAccess) | undefined,
   isVisit: boolean,
-): { readonly service: VisitedService; readonly isPublic: boolean } {
-  const { proxy } = deployment.federation.settings;
-  const declared = feature?.rules?.proxySettings(namespace, name, proxy);
-  const secrets = feature?.rules?.proxyHeaders(namespace, name);
-  const service = {
+): VisitedService {
+  const { proxy } = env.deployment.federation.settings;
+  const limits = env.feature?.rules?.proxySettings(namespace, name, proxy);
+  return {
     ...defaultService(namespace, name, proxy),
-    ...(declared && { limits: declared, retriesWithCredentials: declared.retriesWithCredentials }),
-    ...(secrets && { secrets }),
-    mayEject: !isVisit || feature?.rules?.declared(namespace, name)?.passive_health !== false,
+    ...(limits && { limits, retriesWithCredentials: limits.retriesWithCredentials }),
+    ...(declaration && getsSecrets(env, headers, declaration) && { secrets: declaration.request_headers }),
+    mayEject: !isVisit || declaration?.passive_health !== false,
     prefix,
     isSandboxed: proxy.sandboxPages,
   };
-  return { service, isPublic: secrets !== undefined };
 }
 
 /** The request may use the tunnels of the namespace `tunnelsOf`. */
