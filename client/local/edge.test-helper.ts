@@ -21,6 +21,7 @@ regions: [{ id: us-east, coordinates: { latitude: 39.04, longitude: -77.49 } }]
 hubs:
   - { id: hub, region: us-east, hub_tier: global }
   - { id: regional, region: us-east, hub_tier: regional, parent_hub: hub }
+security: { authorization: { open: [/health, /api/route, /proxy, /openapi.json] } }
 `;
 const CONTEXT = { waitUntil: () => undefined } as unknown as ExecutionContext;
 

@@ -26,5 +26,3 @@ security:
   authorization:
     # Whoever can deploy a Worker to this account can use this role without a token.
     highest_binding_role: operator
-    # By default, routes, DNS and /proxy would also answer without a token.
-    open: [/health, /openapi.json]

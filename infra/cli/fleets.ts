@@ -9,6 +9,7 @@ import { useStateDirectory } from "../base/runtime/files.ts";
 import { exposureWarnings } from "../base/wrangler/published-secrets.ts";
 import { buildConsole } from "../build/console/build.ts";
 import { bindingLosses } from "../deploy/bound-workers.ts";
+import { changedDefaults } from "../deploy/changed-defaults.ts";
 import {
   deployedNow,
   lossesOf,
@@ -93,6 +94,7 @@ export async function deployedFleet(topology: string, stateDir: string, given: s
   const deployed = await deployedNow(federation, { previous, token: () => token });
   const losses = lossesOf(federation, deployed);
   if (losses.length > 0) throw lossRefusal(losses, deployed);
+  for (const change of changedDefaults(federation, deployed.versions)) progress(`warning: ${change}`);
   const regions = federation.regions.map(({ id, url }) => {
     const tiers = byTier(federation.hubs.filter(({ region }) => region === id));
     return { id, url: url ?? "", hubs: hubsOf(federation, id), token: () => token, tiers };

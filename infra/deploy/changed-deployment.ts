@@ -4,7 +4,7 @@
  */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import type { ListedHub, RegistryStatus } from "../../client/answers.ts";
+import type { Health, ListedHub, RegistryStatus } from "../../client/answers.ts";
 import { fetchAsMpreg } from "../../client/user-agent.ts";
 import { type Federation, withoutPlaceholders } from "../../hub-core/base/config/index.ts";
 import { counted } from "../base/plural.ts";
@@ -21,6 +21,8 @@ export interface Deployed {
   readonly listed: readonly DeployedHub[] | null;
   /** The jurisdiction that each running region reports, or `none`. Edges of 0.3.0 report nothing. */
   readonly jurisdictions?: ReadonlyMap<string, string | null>;
+  /** The software versions that the running regions report. */
+  readonly versions?: readonly string[];
 }
 
 interface Asking extends Pick<Deployed, "previous">, Pick<RegionAddress, "token"> {
@@ -67,7 +69,7 @@ export async function lossesOfRewrite(
   return losses;
 }
 
-/** Asks the running federation for its hubs and their jurisdictions. */
+/** Asks the running federation for its hubs, their jurisdictions and their versions. */
 export async function deployedNow(
   federation: Federation,
   { previous: recorded, token, undeployed = [] }: Asking,
@@ -76,15 +78,21 @@ export async function deployedNow(
     Promise.any(regions.flatMap(({ id, url }) => (url && !undeployed.includes(id) ? listedAt(url, token) : []))).catch(
       () => null,
     );
-  const reported = federation.regions.map(
-    async ({ id, url }) => [id, url && !undeployed.includes(id) ? await jurisdictionAt(url, token) : null] as const,
-  );
+  const reported = federation.regions.map(async ({ id, url }) => ({
+    id,
+    ...(url && !undeployed.includes(id) && (await reportAt(url, token))),
+  }));
   // A region that was taken out of the file is asked last, because it may not know that it was removed.
   // The record can have placeholders, because dry runs of earlier versions wrote it too.
   const listed = (await ask(federation.regions)) ?? (recorded && (await ask(withoutPlaceholders(recorded).regions)));
   const hubs = recorded?.hubs.filter(({ region }) => !undeployed.includes(region)) ?? [];
-  const jurisdictions = new Map(await Promise.all(reported));
-  return { previous: recorded && hubs.length > 0 ? { ...recorded, hubs } : null, listed, jurisdictions };
+  const reports = await Promise.all(reported);
+  return {
+    previous: recorded && hubs.length > 0 ? { ...recorded, hubs } : null,
+    listed,
+    jurisdictions: new Map(reports.map(({ id, jurisdiction = null }) => [id, jurisdiction])),
+    versions: reports.flatMap(({ version }) => version ?? []),
+  };
 }
 
 async function get(url: string, token: RegionAddress["token"]): Promise<Response> {
@@ -101,10 +109,13 @@ export async function rejects(url: string, token: RegionAddress["token"]): Promi
   return response?.status === 401;
 }
 
-async function jurisdictionAt(url: string, token: RegionAddress["token"]): Promise<string | null> {
+async function reportAt(
+  url: string,
+  token: RegionAddress["token"],
+): Promise<{ readonly jurisdiction: string | null; readonly version: string | undefined }> {
   const response = await get(`${url}/health`, token).catch(() => null);
-  await response?.arrayBuffer().catch(() => null);
-  return response?.headers.get("x-mpreg-jurisdiction") ?? null;
+  const health = (await response?.json().catch(() => null)) as Partial<Health> | null | undefined;
+  return { jurisdiction: response?.headers.get("x-mpreg-jurisdiction") ?? null, version: health?.version };
 }
 
 async function listedAt(url: string, token: RegionAddress["token"]): Promise<readonly DeployedHub[]> {

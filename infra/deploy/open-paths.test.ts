@@ -7,7 +7,7 @@ regions: [{ id: eu, coordinates: { latitude: 0, longitude: 0 } }]
 hubs: [{ id: g, region: eu, hub_tier: global }, { id: r, region: eu, hub_tier: regional, parent_hub: g }]`;
 
 test.each([
-  ["", false, /\/api\/route.*\/proxy/],
+  ["", true, /^$/],
   ["open: [/api/route, /proxy]", false, /^$/],
   ["open: [/proxy, /health]", true, /can reach your application.* to \[\/health\]/],
   ["open: [/health]", true, /^$/],

@@ -1,5 +1,5 @@
 /** Warns about the paths of the API that lead around a site's host, where its firewall rules and its sign-in apply. */
-import { OPEN_PATHS, type OpenPath, type SecurityConfig } from "../../hub-core/base/config/settings.ts";
+import { HARMLESS_PATHS, type OpenPath, type SecurityConfig } from "../../hub-core/base/config/settings.ts";
 
 const EXPOSES: Readonly<Record<OpenPath, string | null>> = {
   "/health": null,
@@ -8,13 +8,10 @@ const EXPOSES: Readonly<Record<OpenPath, string | null>> = {
   "/openapi.json": null,
 };
 
-export const HARMLESS_PATHS: readonly OpenPath[] = OPEN_PATHS.filter((path) => EXPOSES[path] === null);
-
-/** A federation without sites may have public routes on purpose, and shows that by setting the key. */
+/** A federation without sites may have public routes on purpose. */
 export function openPathWarnings({ open }: Pick<SecurityConfig, "open">, hasSites: boolean): string[] {
   const exposed = open.flatMap((path) => EXPOSES[path] ?? []);
-  const isDefault = open === OPEN_PATHS;
-  if (exposed.length === 0 || !(hasSites || isDefault)) return [];
+  if (exposed.length === 0 || !hasSites) return [];
   const kept = open.filter((path) => HARMLESS_PATHS.includes(path)).join(", ");
   return [
     `without a token, anybody can ${exposed.join(", and ")}. To close that, set security.authorization.open to [${kept}] in the federation file`,

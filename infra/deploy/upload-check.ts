@@ -7,6 +7,7 @@ import { SECRETS_FILE } from "../base/layout.ts";
 import { readText, writeJson, writeWhole } from "../base/runtime/files.ts";
 import { exposureWarnings } from "../base/wrangler/published-secrets.ts";
 import { withGuard } from "./account-guard.ts";
+import { changedDefaults } from "./changed-defaults.ts";
 import {
   deployedNow,
   lossAdvice,
@@ -102,6 +103,7 @@ async function dataRefusal(deployable: Deployable, upload: Upload): Promise<stri
   if (losses.length > 0 && !/^(1|true|yes)$/i.test(env.MPREG_LEAVE_BEHIND ?? ""))
     return `This upload would leave data behind:\n${lossAdvice(losses, deployed, REMEDIES)}`;
   for (const loss of losses) warn(`left behind: ${loss}`);
+  for (const change of changedDefaults(federation, deployed.versions)) warn(`warning: ${change}`);
   if (deployed.listed === null && deployed.previous === null && undeployed.length < federation.regions.length)
     warn(`warning: ${UNNOTICED} ${REMEDIES.toAsk}`);
   return null;

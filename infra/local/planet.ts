@@ -43,7 +43,7 @@ import { applyDemoSite, openSites } from "./planet-sites.ts";
 import { allocatePorts, type PortMap, type PortRequest, portIsFree, refuseUnusable } from "./ports.ts";
 import { Region, type RegionPlan } from "./region.ts";
 import { startOrder } from "./start-order.ts";
-import { loadTopology, type RegionPair, regionPairsOf, registrationFault } from "./topology.ts";
+import { loadTopology, type RegionPair, regionPairsOf, registrationFault, withOpenPaths } from "./topology.ts";
 import { awaitClusters, awaitSync, patienceMs, wakeHubs } from "./wake.ts";
 import type { WanConfig, WanReady } from "./wan/main.ts";
 
@@ -90,7 +90,7 @@ const POLL_MS = 20;
 
 export async function startPlanet(options: PlanetOptions): Promise<Planet> {
   const { stateDir, progress } = options;
-  const federation = await loadTopology(options.topologyFile);
+  const federation = withOpenPaths(await loadTopology(options.topologyFile));
   await hideStateDirectory(stateDir, progress);
   await useStateDirectory(stateDir);
   await makeDirectory(join(stateDir, "logs"));

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { DEFAULT_TOPOLOGY } from "../base/layout.ts";
-import { loadTopology, regionPairsOf } from "./topology.ts";
+import { loadTopology, regionPairsOf, withOpenPaths } from "./topology.ts";
 
 const planet = await loadTopology(DEFAULT_TOPOLOGY);
 
@@ -43,3 +43,11 @@ test.each(["planet", "largest", "smallest"])(
     for (const { rttMs } of pairs) expect(rttMs).toBeLessThan(federation.settings.membership.probeTimeoutMs);
   },
 );
+
+test("a planet opens every path, unless its file lists the open ones", async () => {
+  const unusual = await loadTopology(join(import.meta.dirname, "../../test/planet/unusual.yaml"));
+  const openIn = (federation: typeof planet) => federation.settings.security.open;
+  expect(openIn(planet)).toEqual(["/health", "/openapi.json"]);
+  expect(openIn(withOpenPaths(planet))).toEqual(["/health", "/api/route", "/proxy", "/openapi.json"]);
+  expect(openIn(withOpenPaths(unusual))).toEqual([]);
+});

@@ -9,6 +9,7 @@ import {
   withoutPlaceholders,
 } from "../../hub-core/base/config/index.ts";
 import { roundTripMs } from "../../hub-core/base/config/round-trips.ts";
+import { OPEN_PATHS } from "../../hub-core/base/config/settings.ts";
 import { idSchema, tagSchema, versionSchema } from "../../hub-core/base/input/schemas.ts";
 import { readText, UnusablePath } from "../base/runtime/files.ts";
 import { withoutKeys } from "../base/runtime/secrets.ts";
@@ -33,6 +34,13 @@ export async function loadTopology(file: string, env: NodeJS.ProcessEnv = proces
   const parsed = parseFederationFile(await readText(file), env);
   if (!parsed.ok) throw new InvalidTopology(file, parsed.errors);
   return parsed.value;
+}
+
+/** A planet listens only on loopback, so its routes and its proxy need no token unless the file says so. */
+export function withOpenPaths(federation: Federation): Federation {
+  const { settings } = federation;
+  if (settings.security.setsOpen) return federation;
+  return { ...federation, settings: { ...settings, security: { ...settings.security, open: OPEN_PATHS } } };
 }
 
 /** The configuration for the Worker. It omits keys, and also clusters, which register themselves. */

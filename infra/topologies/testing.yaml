@@ -15,4 +15,5 @@ hubs:
   - { id: regional-ap-southeast, region: ap-southeast, hub_tier: regional, parent_hub: global-hub }
 
 security:
-  authorization: { highest_binding_role: admin }
+  # These regions listen only on loopback, so tests may route without a token.
+  authorization: { highest_binding_role: admin, open: [/health, /api/route, /proxy, /openapi.json] }

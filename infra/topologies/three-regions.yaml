@@ -23,5 +23,3 @@ proxy: { edge_freshness: 5s, protect_visits: true }
 security:
   # An agent's token may last a year.
   authentication: { service_token_expiry: 365d }
-  # By default, routes, DNS and /proxy would also answer without a token.
-  authorization: { open: [/health, /openapi.json] }

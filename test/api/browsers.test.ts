@@ -5,7 +5,7 @@ import {
   MAX_QUERY_PARAMETERS,
   MAX_URL_BYTES,
 } from "../../workers/edge/filters/http/request-limits.ts";
-import { type Edge, startEdge } from "./edge-in-process.ts";
+import { ALL_OPEN, type Edge, startEdge } from "./edge-in-process.ts";
 
 const APP = "https://app.example.com";
 const STRANGER = "https://elsewhere.example";
@@ -15,7 +15,7 @@ let open: Edge;
 
 beforeAll(async () => {
   plain = await startEdge();
-  open = await startEdge(undefined, `{ cors: { allowed_origins: ["${APP}"], allow_credentials: true } }`);
+  open = await startEdge(undefined, `{ ${ALL_OPEN}, cors: { allowed_origins: ["${APP}"], allow_credentials: true } }`);
 });
 
 const preflight = (edge: Edge, origin: string, method: string, headers: string): Promise<Response> =>

@@ -34,6 +34,9 @@ hubs:
   - { id: regional-hub, region: us-east, hub_tier: regional, parent_hub: global-hub }
 `;
 
+/** Lets tests route and proxy without a token. */
+export const ALL_OPEN = "authorization: { open: [/health, /api/route, /proxy, /openapi.json] }";
+
 /** `waitUntil` is a no-op, because this process outlives every response. */
 const OUTLIVED = { waitUntil: () => undefined, passThroughOnException: () => undefined } as unknown as ExecutionContext;
 
@@ -55,7 +58,7 @@ export interface Edge {
 /** `security`, `limits`, `proxy`: those sections of the federation file. */
 export async function startEdge(
   now = Date.UTC(2026, 0, 1),
-  security = "{}",
+  security = `{ ${ALL_OPEN} }`,
   limits = "{}",
   proxy = "{}",
 ): Promise<Edge> {

@@ -144,7 +144,7 @@ test("bodies of any size stream through, both ways, and end in one attempt when 
 });
 
 test("an oversized body is 413 with or without Content-Length, and no cluster accepts a truncated body", async () => {
-  edge = await startEdge(undefined, "{}", "{}", "{ max_request_size: 100000 }");
+  edge = await startEdge(undefined, undefined, "{}", "{ max_request_size: 100000 }");
   const heard: boolean[] = [];
   await cluster("one", (request, response) => {
     request.on("close", () => heard.push(request.complete));

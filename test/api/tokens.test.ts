@@ -62,14 +62,29 @@ test("a verb that a token leaves out is 403, whatever its role", async () => {
   expect(await (await edge.send("/api/session", { headers })).json()).toMatchObject({ role: "viewer" });
 });
 
-test("paths that the configuration closes require a viewer, and the rest stay open", async () => {
-  const closed = await startEdge(undefined, "{ authorization: { open: [/health] } }");
-  for (const path of ["/openapi.json", "/api/route?service=x"]) {
+test.each([
+  ["GET", "/api/route?service=x&namespace=internal", "/api/route"],
+  ["GET", "/api/dns?name=x.service.mpreg", "/api/route"],
+  ["GET", "/dns-query?name=x.service.mpreg&type=A", "/api/route"],
+  ["DELETE", "/proxy/x/salaries", "/proxy"],
+  ["HEAD", "/proxy/x", null],
+])("by default, %s %s needs a token, and the refusal says how to open it", async (method, path, entry) => {
+  const plain = await startEdge(undefined, "{}");
+  const refused = await plain.send(path, { method });
+  expect(refused.status).toBe(401);
+  if (entry) expect(await refused.text()).toContain(`list ${entry} in security.authorization.open`);
+  expect((await plain.send(path, { method, role: "viewer" })).status).not.toBe(401);
+  const opened = await startEdge(undefined, `{ authorization: { open: [${entry ?? "/proxy"}] } }`);
+  expect((await opened.send(path, { method })).status).not.toBe(401);
+});
+
+test("/health and /openapi.json need no token, unless the configuration closes them", async () => {
+  const closed = await startEdge(undefined, "{ authorization: { open: [] } }");
+  for (const path of ["/health", "/openapi.json"]) {
     expect((await closed.send(path)).status, path).toBe(401);
     expect((await closed.send(path, { role: "viewer" })).status, path).not.toBe(401);
     expect((await edge.send(path)).status, path).not.toBe(401);
   }
-  expect((await closed.send("/health")).status).not.toBe(401);
 });
 
 test("without authentication only local clients are served, and every response says that it is off", async () => {

@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000;
 const FULL = Object.fromEntries(Array.from({ length: 16 }, (_, i) => [`x-${i}`, "1"]));
 
 async function registered(proxy: string, ...bodies: object[]) {
-  const edge = await startEdge(Date.now(), "{}", "{}", proxy);
+  const edge = await startEdge(Date.now(), undefined, "{}", proxy);
   for (const body of bodies) {
     const init = { method: "POST", role: "operator", body: JSON.stringify({ ...CLUSTER, ...body }) } as const;
     expect((await edge.send("/api/clusters", init)).ok).toBe(true);

@@ -20,7 +20,7 @@ async function edgeWithShop(
   proxy = "{}",
   url = "https://one.example",
 ): Promise<{ edge: Edge; connect: () => unknown }> {
-  const edge = await startEdge(undefined, "{}", "{}", proxy);
+  const edge = await startEdge(undefined, undefined, "{}", proxy);
   const body = JSON.stringify({
     cluster_id: "one",
     coordinates: { latitude: 39, longitude: -77 },

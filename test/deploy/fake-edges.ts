@@ -47,11 +47,11 @@ interface Asked {
 
 function answerOf({ region, hub, path, there, isIll }: Asked): object {
   const { build, draining = false } = there;
-  const { regions, needsSameBuild } = readState();
+  const { regions, needsSameBuild, version } = readState();
   const well = needsSameBuild && Object.values(regions).some((other) => other.build !== build) ? "degraded" : "healthy";
   switch (path) {
     case "/health":
-      return { node_id: hub, status: isIll ? "unhealthy" : well, build, synced: true, draining, checks: {} };
+      return { node_id: hub, status: isIll ? "unhealthy" : well, build, version, synced: true, draining, checks: {} };
     case "/admin/drain":
     case "/admin/undrain": {
       const state = readState();

@@ -48,6 +48,8 @@ export interface PlatformState {
   readonly hubs?: readonly object[];
   /** `/health` takes a token that this key signed. */
   readonly closedBy?: string;
+  /** The software version that `/health` reports. */
+  readonly version?: string;
 }
 
 export interface Call {

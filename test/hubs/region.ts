@@ -29,6 +29,7 @@ hubs:
   - { id: local-nyc, region: us-east, hub_tier: local, parent_hub: regional-us, coordinates: { latitude: 40.71, longitude: -74.01 } }
   - { id: regional-eu, region: eu-west, hub_tier: regional, parent_hub: global-hub }
   - { id: local-lon, region: eu-west, hub_tier: local, parent_hub: regional-eu, coordinates: { latitude: 51.51, longitude: -0.13 } }
+security: { authorization: { open: [/health, /api/route, /proxy, /openapi.json] } }
 `;
 
 /** A group is founded only once all its hubs run, so a test that writes with one region must name no other. */

@@ -29,7 +29,7 @@ let us: Region;
 
 beforeAll(async () => {
   planet = await Planet.start(["us-east", "eu-west"], {
-    federation: `${FEDERATION}${SECURITY}\n`,
+    federation: FEDERATION.replace(/^security:.*/m, () => SECURITY),
     variables: () => variables,
     written: (line) => seen.push(line),
   });

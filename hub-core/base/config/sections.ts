@@ -35,7 +35,7 @@ import {
   MIN_FEED_INTERVAL_MS,
 } from "./proxy-limits.ts";
 import { parseSeed } from "./seeds.ts";
-import { AUTHENTICATION_METHODS, OPEN_PATHS } from "./settings.ts";
+import { AUTHENTICATION_METHODS, HARMLESS_PATHS, OPEN_PATHS } from "./settings.ts";
 import { bytes, inMs, milliseconds, seconds } from "./units.ts";
 import { ipAddress, pemFile, port, secretKey } from "./value-schemas.ts";
 
@@ -627,11 +627,11 @@ const security = group({
     default: "mpreg-federation",
     meaning: "The required value of a token's `iss` claim.",
   }),
-  /** If null, the `aud` claim is not checked. */
   audience: setting("security.authentication.audience", {
     schema: text(255),
     default: null,
-    meaning: "The required value of a token's `aud` claim. By default, the claim is not checked.",
+    meaning:
+      "The required value of a token's [`aud` claim](../operation/SECURITY.md#users-tokens). Without this key, a token must name `mpreg` or no application.",
   }),
   clockToleranceMs: setting("security.authentication.clock_tolerance", {
     schema: seconds(0, 300),
@@ -694,9 +694,12 @@ const security = group({
   /** All other paths require at least the viewer role. */
   open: setting("security.authorization.open", {
     schema: z.array(z.enum(OPEN_PATHS)).max(OPEN_PATHS.length),
-    default: OPEN_PATHS,
-    meaning: "The paths that need no token. You can only remove paths from the default list.",
+    default: HARMLESS_PATHS,
+    meaning:
+      "The [paths that need no token](../operation/SECURITY.md#open-paths). You can add `/api/route` and `/proxy`, which `mpreg start` opens if the file lacks this key.",
   }),
+  /** Whether the file has the key `open`. */
+  setsOpen: computed((source) => isWritten(source, "security.authorization.open")),
   /** The other origins that may call the API from a browser. Null disables cross-origin access. */
   cors: groupIfWritten("security.cors", {
     allowedOrigins: requiredSetting("security.cors.allowed_origins", {

@@ -1,3 +1,4 @@
+import { OPEN_PATHS } from "../../../hub-core/base/config/settings.ts";
 import type { WorldHub } from "../../../hub-core/hub/hub-world.test-helper.ts";
 
 /** A federation of one region with a global hub, a regional hub, and local hubs for the rest. */
@@ -15,6 +16,7 @@ export function oneRegion(size: number): { hubs: WorldHub[]; file: string } {
     federation: { name: "test", profile: "responsive" },
     regions: [{ id: "east", coordinates: { latitude: 0, longitude: 0 } }],
     hubs: hubs.map(({ id, region, tier, parent }) => ({ id, region, hub_tier: tier, parent_hub: parent ?? undefined })),
+    security: { authorization: { open: OPEN_PATHS } },
   });
   return { hubs, file };
 }

@@ -25,6 +25,7 @@ hubs:
   - { id: local-eu, region: eu-west, hub_tier: local, parent_hub: regional-eu }
 ${localHubs.map((id) => `  - { id: ${id}, region: us-east, hub_tier: local, parent_hub: regional-us }`).join("\n")}
 consensus: { proposal_timeout: 10.0 }
+security: { authorization: { open: [/health, /api/route, /proxy, /openapi.json] } }
 `;
 
 /** The hubs in the catalog. `regional-ap` joined later, so it is not in the configuration. */

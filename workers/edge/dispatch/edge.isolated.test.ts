@@ -66,12 +66,16 @@ async function arrive(request: Request): Promise<Response> {
   return handle(request, envOf(region), ctx);
 }
 
-async function register(url: string, headers: Record<string, string> = {}) {
-  const token = await new SignJWT({ roles: ["operator"] })
+function operatorToken(): Promise<string> {
+  return new SignJWT({ roles: ["operator"] })
     .setProtectedHeader({ alg: "HS256" })
     .setIssuer("mpreg-federation")
     .setExpirationTime("10m")
     .sign(new TextEncoder().encode(USER_KEY));
+}
+
+async function register(url: string, headers: Record<string, string> = {}) {
+  const token = await operatorToken();
   const cluster = { cluster_id: "c1", endpoints: [{ url: "https://c1.example" }], services: [{ name: "api" }] };
   const response = await arrive(
     new Request(url, {
@@ -143,6 +147,7 @@ test("a signed handover carries the redirect count and the client's position", a
   await handovers.write(headers, "global-hub", { passed: ["eu-west/regional-eu"], redirects: 2, client });
   await register("https://us.example/hubs/global-hub/api/clusters", Object.fromEntries(headers));
   expect(asked[0]?.request).toMatchObject({ assigned: true, redirects: 2 });
+  headers.set("authorization", `Bearer ${await operatorToken()}`);
   await arrive(new Request("https://us.example/hubs/global-hub/api/route?service=api", { headers }));
   expect(asked[1]?.request).toMatchObject({ question: { position: { ...client, source: "request" } } });
 });

@@ -29,6 +29,7 @@ import { exposureWarnings } from "../../../base/wrangler/published-secrets.ts";
 import { type Account, registerSubdomain } from "../../../deploy/account.ts";
 import { expectedBill } from "../../../deploy/bill/expected-bill.ts";
 import { bindingLosses, loweredRole } from "../../../deploy/bound-workers.ts";
+import { changedDefaults } from "../../../deploy/changed-defaults.ts";
 import {
   type Deployed,
   deployedNow,
@@ -575,6 +576,7 @@ async function refuseLosses(
   const losses = lossesOf(federation, deployed);
   if (losses.length > 0 && !leaveBehind) throw lossRefusal(losses, deployed);
   for (const loss of losses) progress(`left behind: ${loss}`);
+  for (const change of changedDefaults(federation, deployed.versions)) progress(`warning: ${change}`);
   if (deployed.listed === null && deployed.previous === null && undeployed.length < steps.length)
     progress(`warning: ${UNNOTICED} ${TO_ASK}`);
 }

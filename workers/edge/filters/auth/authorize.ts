@@ -1,4 +1,5 @@
 /** Authenticates a request and checks the caller's permission for the route. */
+import type { OpenPath } from "../../../../hub-core/base/config/index.ts";
 import type { Problem } from "../../../../hub-core/base/problem.ts";
 import { bearerToken, credentialOf, TOKEN_HEADER } from "../../../../lib/http/bearer-token.ts";
 import { type Awaitable, andThen } from "../../../base/awaitable.ts";
@@ -17,8 +18,16 @@ import { type Identified, identify, type User } from "./user-token.ts";
  */
 export type Reach = "federation" | "namespace" | "agent";
 
-/** Sets `c.env.caller` from the request's token or binding. Returns null if the caller has `role`. */
-export function authorize(c: Call, role: Role, reach: Reach = "federation"): Awaitable<HttpProblem | null> {
+/**
+ * Sets `c.env.caller` from the request's token or binding. Returns null if the caller has `role`. `closed` is the entry
+ * that `authorization.open` lacks for this route.
+ */
+export function authorize(
+  c: Call,
+  role: Role,
+  reach: Reach = "federation",
+  closed?: OpenPath,
+): Awaitable<HttpProblem | null> {
   const { env, req } = c;
   const { security } = env.deployment.federation.settings;
   if (env.binding) {
@@ -33,8 +42,9 @@ export function authorize(c: Call, role: Role, reach: Reach = "federation"): Awa
   const token = bearerToken(credentialOf(req));
   if (token === null) {
     const forAgents = reach === "agent" && role === "operator" ? ". An agent needs only --role agent --cluster ID" : "";
+    const toOpen = closed ? `. To let anybody call this path, list ${closed} in security.authorization.open` : "";
     const header = req.header(TOKEN_HEADER) === undefined ? "Authorization" : TOKEN_HEADER;
-    const detail = `send a token with the role ${role} as ${header}: Bearer … (mpreg token --role ${role} prints one)${forAgents}`;
+    const detail = `send a token with the role ${role} as ${header}: Bearer … (mpreg token --role ${role} prints one)${forAgents}${toOpen}`;
     return challenge({ status: 401, code: "unauthenticated", detail });
   }
   return andThen(identify(token, env.tokenKeys, security), (who) => admit(c, who, role, reach));

@@ -46,9 +46,11 @@ export function opens(path: OpenPath): Check {
   const reach = path === "/proxy" ? "namespace" : "agent";
   const check = declare("public", (c) => {
     const { method, open } = c.env.deployment.federation.settings.security;
-    if (method === "jwt" && open.includes(path) && !needsIdentity(c, path)) return null;
+    const isOpen = open.includes(path);
+    if (method === "jwt" && isOpen && !needsIdentity(c, path)) return null;
     // Hubs check for revoked tokens. No hub is involved in serving /openapi.json, so check explicitly.
-    return path === "/openapi.json" ? authorizeUnrevoked(c) : authorize(c, "viewer", reach);
+    if (path === "/openapi.json") return authorizeUnrevoked(c);
+    return authorize(c, "viewer", reach, isOpen ? undefined : path);
   });
   return Object.assign(check, { openPath: path });
 }

@@ -1,0 +1,23 @@
+import { expect, test } from "vitest";
+import { changedDefaults } from "./changed-defaults.ts";
+import { deployable } from "./deployable.ts";
+
+const FEDERATION = `federation: { name: one }
+regions: [{ id: eu, coordinates: { latitude: 0, longitude: 0 } }]
+hubs: [{ id: g, region: eu, hub_tier: global }, { id: r, region: eu, hub_tier: regional, parent_hub: g }]`;
+const KEYS = "jwks_url: https://login.example/keys";
+const CLOSED = "authorization: { open: [/health] }";
+const [PATHS, AUDIENCE] = ["security.authorization.open", "security.authentication.audience"];
+
+test.each([
+  ["", ["0.6.0"], [PATHS]],
+  ["", ["0.7.0", "0.6.0"], [PATHS]],
+  ["", ["0.7.0", "0.10.0"], []],
+  ["", [], []],
+  [CLOSED, ["0.6.0"], []],
+  [`authentication: { ${KEYS} }`, ["0.6.0"], [PATHS, AUDIENCE]],
+  [`authentication: { ${KEYS}, audience: shop }, ${CLOSED}`, ["0.6.0"], []],
+])("an update with security { %s } from %j names %j", (security, running, keys) => {
+  const { federation } = deployable(`${FEDERATION}\nsecurity: { ${security} }`, "my.yaml");
+  expect(changedDefaults(federation, running)).toEqual(keys.map((key) => expect.stringContaining(key)));
+});

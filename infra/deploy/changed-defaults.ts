@@ -1,0 +1,33 @@
+/** Names the new defaults that an update brings to one federation, because its callers may have relied on the old ones. */
+import type { Federation } from "../../hub-core/base/config/index.ts";
+
+interface ChangedDefault {
+  /** The first version with the new default. */
+  readonly since: string;
+  readonly affects: (settings: Federation["settings"]) => boolean;
+  readonly change: string;
+}
+
+const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
+  {
+    since: "0.7.0",
+    affects: ({ security }) => security.method === "jwt" && !security.setsOpen,
+    change:
+      "/api/route, DNS look-ups and /proxy need a token. Give their callers tokens, or list the paths in security.authorization.open",
+  },
+  {
+    since: "0.7.0",
+    affects: ({ security }) => security.audience === null && (security.jwks !== null || security.jwksUrl !== null),
+    change:
+      "a token that names another audience than mpreg is refused. If your issuer has another name for this federation, set security.authentication.audience",
+  },
+];
+
+/** `running` has the versions that the deployed regions report. */
+export function changedDefaults({ settings }: Federation, running: readonly string[] = []): string[] {
+  const isNew = (since: string): boolean =>
+    running.some((each) => each.localeCompare(since, "en", { numeric: true }) < 0);
+  return CHANGED_DEFAULTS.filter(({ since, affects }) => isNew(since) && affects(settings)).map(
+    ({ since, change }) => `from ${since} on, ${change}`,
+  );
+}
