@@ -42,7 +42,9 @@ describe.runIf(process.platform === "linux" && process.getuid?.() === 0)("in cle
     await project.write("agent/etc/mpreg/cluster.yaml", `${CLUSTER_FILE}edges: ["${url}"]\ntoken: ${token}`);
     background(project, agent.run());
     await expect.poll(() => health(agent)).toBe(0);
-    await expect.poll(() => statusOf(`${url}/api/route?service=orders&from=Paris`)).toBe(200);
+    const route = `${url}/api/route?service=orders&from=Paris`;
+    await expect.poll(() => statusOf(route, { headers: { authorization: `Bearer ${token.trim()}` } })).toBe(200);
+    expect(await statusOf(route)).toBe(401);
 
     expect(await hub.stop()).toBe(0);
     expect(await health(node)).toBe(1);

@@ -70,10 +70,10 @@ async function nodeWithClient(path: string): Promise<{ node: Node; answer: Promi
   const body = JSON.stringify({ cluster_id: "slow", endpoints: [{ url }], services: [{ name: "slow" }] });
   await until("the service is known there", PATIENCE_MS, async () => {
     await fetch(`${at}/api/clusters`, { method: "POST", headers, body });
-    return (await fetch(`${at}/api/route?service=slow`)).ok;
+    return (await fetch(`${at}/api/route?service=slow`, { headers })).ok;
   });
   asked.clear();
-  const answer = fetch(`${at}/proxy/slow${path}`, { method: "POST" }).then(
+  const answer = fetch(`${at}/proxy/slow${path}`, { method: "POST", headers }).then(
     (response) => response.text(),
     () => "cut off",
   );

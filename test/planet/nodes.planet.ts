@@ -69,7 +69,7 @@ test("a node on loopback proxies to private clusters, and a restricted node does
     await until(`${service} is taken at ${port}`, PATIENCE_MS, async () => {
       return (await fetch(`${edge}/api/clusters`, { method: "POST", headers, body })).status < 300;
     });
-    return fetch(`${edge}/proxy/${service}/`, { headers: { "x-forwarded-for": "198.51.100.1" } });
+    return fetch(`${edge}/proxy/${service}/`, { headers: { ...headers, "x-forwarded-for": "198.51.100.1" } });
   };
   try {
     const answer = await ask(PARENT_PORT, "127.0.0.1", "by-address");

@@ -154,7 +154,11 @@ export class Lab {
       `network: { listen_port: ${port} }`,
       "limits: { max_writes_per_second: 100000 }",
       "monitoring: { metrics_enabled: false }",
-      `security: { tls_enabled: false, authentication: { method: jwt, secret_key: "\${JWT_SECRET_KEY}", issuer: ${ISSUER} } }`,
+      "security:",
+      "  tls_enabled: false",
+      `  authentication: { method: jwt, secret_key: "\${JWT_SECRET_KEY}", issuer: ${ISSUER} }`,
+      // The peers' look-ups and proxies check no token either.
+      "  authorization: { open: [/health, /api/route, /proxy] }",
     ].join("\n");
   }
 

@@ -67,6 +67,7 @@ export interface Region {
 interface Topology {
   readonly regions: { id: string; coordinates: Region["declared"]; location_hint: string }[];
   readonly hubs: unknown[];
+  readonly security: object;
 }
 
 interface Decision {
@@ -279,5 +280,7 @@ function topologyOf({ root }: Product, name: NonNullable<Setting["topology"]>): 
     ...shipped,
     ...(name === "one-region" && { regions: shipped.regions.slice(0, 1), hubs: shipped.hubs.slice(0, 2) }),
     proxy: { ...shipped.proxy, private_endpoints: true },
+    // As in production. A planet would otherwise open the other paths too.
+    security: { ...shipped.security, authorization: { open: ["/health", "/openapi.json"] } },
   };
 }

@@ -40,9 +40,9 @@ test("init reads a list of copies and a pasted check, and plan names the total a
   // The benchmark `bill` counts 101 USD more.
   expect(Math.abs((await billOf()) - plain - 101)).toBeLessThan(6);
 
-  // The files of 0.1.0 have no such section.
   const federation = join(cwd, "mpreg-federation.yaml");
-  await writeFile(federation, JSON.stringify({ ...parse(await readFile(federation, "utf8")), security: undefined }));
+  const security = { authorization: { open: ["/health", "/api/route", "/proxy", "/openapi.json"] } };
+  await writeFile(federation, JSON.stringify({ ...parse(await readFile(federation, "utf8")), security }));
   expect((await mpreg("plan")).stdout).toMatch(/\/api\/route.*\/proxy.*security.authorization.open to \[\/health, /);
 });
 

@@ -39,8 +39,7 @@ async function measure(run: Run): Promise<Result> {
   const scene = new Scene(run);
   const [first] = scene.copies;
   const file = federationFile(scene.setting.front === "site" ? "site" : "worker");
-  // By default, /proxy is open to callers without a token.
-  if (scene.event.intruder === "anonymous") file.deleteIn(["security", "authorization", "open"]);
+  if (scene.event.intruder === "anonymous") file.setIn(["security", "authorization", "open"], ["/health", "/proxy"]);
   const deployed = deployable(String(file), "federation.yaml");
   const { federation } = deployed;
   const platform = new Platform(deployed, isolateRules(scene), scheduler);
