@@ -66,6 +66,8 @@ export interface SiteMethods {
   activeServices(namespace?: string): Promise<ActiveList>;
   /** Begins to make a cluster the active one. The change has ended when `activeServices` shows none. */
   promote(service: string, cluster: string, options?: PromoteOptions): Promise<ActiveService>;
+  /** Makes a former primary a standby again. Call it once the cluster replicates from the new primary. */
+  readmit(service: string, cluster: string, options?: { readonly namespace?: string }): Promise<ActiveService>;
   /** Reports the result of a promotion of the type `agent`. */
   reportPromotion(service: string, result: PromotionResult): Promise<ActiveService>;
   /** Lists the receivers and the latest deliveries, by default for all namespaces that the token covers. */
@@ -113,6 +115,10 @@ export function siteMethods(call: Call, callPatiently: Call): SiteMethods {
       const json = { namespace, cluster_id, force, skip_promotion };
       return callPatiently(({ api }) => api.services[":name"].promote.$post({ param: { name }, header: {}, json }));
     },
+    readmit: (name, cluster_id, { namespace } = {}) =>
+      callPatiently(({ api }) =>
+        api.services[":name"].readmit.$post({ param: { name }, header: {}, json: { namespace, cluster_id } }),
+      ),
     reportPromotion: (name, json) =>
       callPatiently(({ api }) => api.services[":name"].promotion.$post({ param: { name }, header: {}, json })),
     notifications: (namespace) => call(({ api }) => api.notifications.$get({ query: { namespace } })),

@@ -1,7 +1,8 @@
-/** Carries the active cluster and the epoch of a service over to its new name, or to new ids of its clusters (SITE-18). */
+/** Carries the active cluster, the epoch and the former primaries of a service over to its new name, or to new ids of its clusters (SITE-18). */
 import type { ClusterId } from "../base/types.ts";
 import type { ClusterRecord } from "../base/wire/catalog.ts";
 import { type Decision, UNDECIDED } from "../services/active/decision.ts";
+import { bounded, historyOf, isSameHistory } from "../services/active/history.ts";
 import type { Mark } from "../services/store/stored-form.ts";
 import { addressesOf } from "./holds.ts";
 
@@ -34,14 +35,32 @@ export function inheritedBy(heir: Heir, past: Past): Decision {
   };
   const cluster_id = source.cluster_id && renamed(source.cluster_id);
   const change = source.change && { ...source.change, to: renamed(source.change.to) };
+  const previous = source.previous && renamed(source.previous);
+  const marksById = Map.groupBy(marks, ({ id }) => id);
+  const addressesAt = (id: ClusterId): string[] => marksById.get(id)?.map(({ address }) => address) ?? [];
+  // A server keeps its outdated data under any id, also if another server takes its old id.
+  const idsOf = (id: ClusterId): ClusterId[] => {
+    const addresses = addressesAt(id);
+    const successors = clusters.filter((record) =>
+      addressesOf(record).some((one) => addresses.includes(one) && !addressesAt(record.clusterId).includes(one)),
+    );
+    return [...(has(id) || successors.length === 0 ? [id] : []), ...successors.map(({ clusterId }) => clusterId)];
+  };
+  const known = historyOf(source);
+  const [primaries, readmitted] = [known.primaries.flatMap(idsOf), known.readmitted.map(renamed)];
+  const withHistory = (decision: Decision): Decision => {
+    const history = bounded({ ...known, epoch: decision.epoch, primaries, readmitted });
+    // An apply writes only the decisions that differ, because a write starts the wait for the leases again.
+    return isSameHistory(history, historyOf(decision)) ? decision : { ...decision, history };
+  };
   const highest = Math.max(...[service, predecessor, ...sources].map((name) => past.decisionOf(name).epoch));
   const isStranger = predecessor !== service && clusters.length > 0 && !has(cluster_id) && !has(change?.to);
-  if (isStranger || (cluster_id === null && !change)) return { ...UNDECIDED, epoch: highest };
-  if (highest === source.epoch) return { ...source, cluster_id, change };
+  if (isStranger || (cluster_id === null && !change)) return withHistory({ ...UNDECIDED, epoch: highest });
+  if (highest === source.epoch) return withHistory({ ...source, cluster_id, previous, change });
   // Another cluster may have had the highest epoch, so this one gets the next.
   const epoch = highest + 1;
   const next = change && { ...change, epoch: change.phase === "waiting" ? Math.max(change.epoch, epoch + 1) : epoch };
-  return { ...source, cluster_id, epoch, change: next };
+  return withHistory({ ...source, cluster_id, previous, epoch, change: next });
 }
 
 /** The service that last had these servers. Agents offer a new name only later, so without clusters the hosts decide. */

@@ -287,9 +287,13 @@ function underFormerNames(records: readonly ClusterRecord[], { formerNames }: Ju
   }));
 }
 
-function activesOf({ active }: PlanParts, wanted: Declaration, { actives, formerNames }: Judgement): Active[] {
+function activesOf(
+  { active }: PlanParts,
+  wanted: Declaration,
+  { actives, decisions, formerNames }: Judgement,
+): Active[] {
   return singleActiveIn(wanted).map((declared) => ({
-    ...active.describe({ namespace: wanted.namespace, service: declared.name, declared }),
+    ...active.describe({ namespace: wanted.namespace, service: declared.name, declared }, decisions.get(declared.name)),
     service: formerNames.get(declared.name) ?? declared.name,
     cluster_id: actives.get(declared.name) ?? null,
   }));

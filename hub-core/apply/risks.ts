@@ -7,7 +7,7 @@ import type { ClusterId, Millis } from "../base/types.ts";
 import type { ClusterRecord } from "../base/wire/catalog.ts";
 import { splitKey } from "../catalog/routing/index.ts";
 import { clustersServing } from "../catalog/view/service-health.ts";
-import { candidatesOf } from "../services/active/candidates.ts";
+import { candidatesOf, firstChoiceOf } from "../services/active/candidates.ts";
 import type { Decision } from "../services/active/decision.ts";
 import { type Declaration, type Revived, singleActiveIn } from "../services/declaration/declaration.ts";
 import { isServed, type Server, type ServingState } from "../services/serving/serving.ts";
@@ -187,9 +187,11 @@ function activesOf(
 ): Actives {
   return new Map(
     singleActiveIn(declaration).map((service) => {
-      const { cluster_id, change } = decisionOf(service.name);
+      const decision = decisionOf(service.name);
+      const { cluster_id, change } = decision;
       const decided = end === "target" ? (change?.to ?? cluster_id) : (cluster_id ?? change?.to);
-      return [service.name, decided ?? candidatesOf(catalog, declaration.namespace, service)[0]?.id ?? null];
+      const active = decided ?? firstChoiceOf(candidatesOf(catalog, declaration.namespace, service, decision))?.id;
+      return [service.name, active ?? null];
     }),
   );
 }

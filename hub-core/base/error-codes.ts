@@ -311,6 +311,12 @@ export const ERROR_CODES = {
     remedy: "Use a token that has the permission. `mpreg token` creates one.",
     see: "operation/SECURITY.md#users-tokens",
   },
+  former_primary: {
+    status: [409],
+    retry: "futile",
+    cause: "The cluster that should become active counts as a former primary, so it may lack later writes.",
+    remedy: "Give it the current data. Then run `mpreg services readmit SERVICE CLUSTER`, and promote it again.",
+  },
   front_door_error: {
     status: [500],
     retry: "unsafe",
@@ -665,6 +671,12 @@ export const ERROR_CODES = {
     remedy: "Restore into an empty federation, or overwrite this one with `--replace everything`.",
     api: "Send `replace=everything`.",
     see: "operation/BACKUPS.md#a-federation-that-is-not-empty",
+  },
+  not_former_primary: {
+    status: [409],
+    retry: "futile",
+    cause: "The cluster that should be readmitted is active, is being promoted, or is already a standby.",
+    remedy: "`mpreg services` names the clusters that wait for their readmission.",
   },
   not_found: {
     status: [404],

@@ -206,6 +206,7 @@ test("DECIDE-13: an agent's token changes only its own clusters", () => {
   expect(isRefused({ ...own, kind: "active-report", cluster_id: "web-2" })).toBe(true);
   for (const kind of [
     "active-promote",
+    "active-readmit",
     "sites-plan",
     "sites-export",
     "canary-start",

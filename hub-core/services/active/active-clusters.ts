@@ -8,7 +8,7 @@ import { type DeclaredService, PROMOTION_TIMEOUT_MS, singleActiveIn } from "../d
 import type { PostOutcome } from "../notifications/index.ts";
 import type { Declarations } from "../store/declarations.ts";
 import type { ActiveChange, ActiveService } from "./answers.ts";
-import { type Candidate, candidatesOf, faultIn, standbyOf } from "./candidates.ts";
+import { awaitingReadmission, type Candidate, candidatesOf, faultIn, standbyOf } from "./candidates.ts";
 import { ACTIVE_PREFIX, type Change, type Decision, epochByClock, isChanging, UNDECIDED } from "./decision.ts";
 import { DecisionStore, type Stored } from "./decision-store.ts";
 import { HubLeases } from "./hub-leases.ts";
@@ -97,10 +97,13 @@ export class ActiveClusters {
     return clusters.some((each) => each.id === id || each.endpoints.some(({ url }) => urls.has(url)));
   }
 
-  describe(governed: Governed): ActiveService {
+  describe(governed: Governed, decision: Decision = this.store.of(governed).decision): ActiveService {
     const { namespace, service, declared } = governed;
-    const { cluster_id, epoch, previous, since, reason, change, refusal } = this.store.of(governed).decision;
+    const { cluster_id, epoch, previous, since, reason, change, refusal } = decision;
     const { automatic_failover = true, promotion } = declared;
+    const candidates = this.candidatesOf(governed, decision);
+    const ids = candidates.map(({ id }) => id);
+    const former_primaries = awaitingReadmission(declared, decision, ids);
     return {
       namespace,
       service,
@@ -113,13 +116,14 @@ export class ActiveClusters {
       ...(refusal && { refusal }),
       lacks_quorum: this.leases.lacksQuorum,
       automatic_failover,
-      standby: standbyOf(this.candidatesOf(governed), cluster_id),
+      standby: standbyOf(candidates, cluster_id),
+      ...(former_primaries && { former_primaries }),
       promotion: promotion ? { type: promotion.type, timeout_ms: promotion.timeout_ms ?? PROMOTION_TIMEOUT_MS } : null,
     };
   }
 
-  candidatesOf({ namespace, declared }: Governed): Candidate[] {
-    return candidatesOf(this.#hub.registry.catalog, namespace, declared);
+  candidatesOf(governed: Governed, decision: Decision = this.store.of(governed).decision): Candidate[] {
+    return candidatesOf(this.#hub.registry.catalog, governed.namespace, governed.declared, decision);
   }
 
   /** The decision to start from. The last epoch of a service is not known once decisions have been deleted. */
@@ -241,7 +245,8 @@ export class ActiveClusters {
     progress.isAnnounced = true;
     // An apply that renames a service adds a decision too.
     if (progress.version > 0) this.#makeRoom(0, ctx.now);
-    for (const event of announcementsOf(governed, decision, ctx.now)) this.#hub.announce(event, ctx);
+    for (const event of announcementsOf(this.describe(governed, decision), decision, ctx.now))
+      this.#hub.announce(event, ctx);
   }
 
   #makeRoom(needed: number, now: Millis): void {

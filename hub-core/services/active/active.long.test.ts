@@ -7,7 +7,7 @@ import { EMPTY, HubWorld, type WorldHub } from "../../hub/hub-world.test-helper.
 import type { DeclaredService } from "../declaration/declaration.ts";
 import type { Post, PostOutcome } from "../notifications/index.ts";
 import type { ActiveService } from "./answers.ts";
-import { epochByClock, type SavedDecision, UNDECIDED } from "./decision.ts";
+import { begun, type Decision, epochByClock, type SavedDecision, savedDecisionSchema, UNDECIDED } from "./decision.ts";
 import { activeText } from "./text.ts";
 
 const THREE_REGIONS: readonly WorldHub[] = [
@@ -66,6 +66,10 @@ const messages = () =>
 function promote(clusterId: string, more: object = {}) {
   const asked = { clusterId, force: false, skipPromotion: false, idempotencyKey: `key ${world.now}`, ...more };
   return hubs.ask(at, { kind: "active-promote", ...DB, ...asked });
+}
+
+function readmit(clusterId: string, more: object = {}) {
+  return hubs.ask(at, { kind: "active-readmit", ...DB, clusterId, idempotencyKey: `key ${world.now}`, ...more });
 }
 
 function reportReadiness(cluster_id: string): void {
@@ -287,6 +291,7 @@ test("ACTIVE-5: a silent agent is asked again, its late success counts, and a re
   world.run(11_000);
   expect(state().change).toMatchObject({ phase: "promoting", attempt: 2, error: expect.stringContaining("in time") });
   expect(answerOf(report("b", 2))).toMatchObject({ cluster_id: "b", epoch: 2 });
+  answerOf(readmit("a"));
   promote("a");
   reportReadiness("a");
   world.run(5_000);
@@ -580,3 +585,207 @@ test("SITE-32: an application that is stopped during maintenance is replaced onl
   world.run(12_000);
   expect(served()).toEqual(["b@2"]);
 });
+
+const A_B_C = ["a", "b", "c"].map((id) => cluster(id, "east"));
+const PROMOTED = { promotion: WEBHOOK, clusters: A_B_C };
+const REFUSED = { problem: { code: "former_primary", detail: expect.stringContaining("mpreg services readmit db") } };
+
+/** Lets the active cluster fail for long enough, and then recover. Returns the cluster that is active afterwards. */
+function afterFailure(): string | null {
+  failing.add(state().cluster_id ?? "");
+  world.run(20_000);
+  failing.clear();
+  world.run(20_000);
+  return state().cluster_id;
+}
+
+function switchTo(clusterId: string, more: object = {}): void {
+  answerOf(promote(clusterId, more));
+  world.run(6_000);
+}
+
+const stored = () => (world.hubs.get(at) as Hub).features.view.active.store.of(DB);
+
+/** Changes the stored decision like a leader that does not maintain its history. */
+function overwrite(fields: Partial<Decision>): void {
+  const { decision, version } = stored();
+  const { store } = (world.hubs.get(at) as Hub).features.view.active;
+  store.write(DB, { ...decision, ...fields }, version, world.now, () => undefined);
+  world.run(1_000);
+}
+
+test("ACTIVE-13: no failover returns to any former primary, and the outage says why until one is readmitted", () => {
+  start(THREE_REGIONS, PROMOTED);
+  expect([afterFailure(), afterFailure()]).toEqual(["b", "c"]);
+  expect(messages()).toContainEqual(expect.stringContaining("run mpreg services readmit db a."));
+  expect(state("l-west")).toMatchObject({ standby: null, former_primaries: ["a", "b"] });
+  failing.add("c");
+  expect(order(watch(30_000))).toEqual(["c@3"]);
+  const latest = () => answerOf(hubs.ask(at, { kind: "incident-list", limit: 1 })).incidents[0];
+  const reason = "There is no failover. a, b count as former primaries";
+  expect(latest()).toMatchObject({ severity: "critical", impact: expect.stringContaining(reason) });
+  expect(messages().at(-1)).toContain(reason);
+  expect(answerOf(readmit("b"))).toMatchObject({ standby: "b", former_primaries: ["a"] });
+  world.run(10_000);
+  expect(state()).toMatchObject({ cluster_id: "b", former_primaries: ["a", "c"] });
+  expect(latest()?.impact).toBe("Visitors of db can be served by b.");
+});
+
+test("ACTIVE-13: a service without a promotion fails back, and has former primaries as soon as it gets one", () => {
+  start(ALONE);
+  expect([afterFailure(), afterFailure()]).toEqual(["b", "a"]);
+  expect(state()).not.toHaveProperty("former_primaries");
+  declare({ promotion: WEBHOOK });
+  expect(state()).toMatchObject({ standby: null, former_primaries: ["b"] });
+});
+
+test("ACTIVE-13: a change that waits for an agent does not try a former primary", () => {
+  start(ALONE, PROMOTED);
+  switchTo("b");
+  declare({ ...PROMOTED, promotion: { type: "agent" } });
+  failing.add("b");
+  for (let second = 0; second < 30; second++, world.run(1_000)) reportReadiness("a");
+  expect(state()).toMatchObject({ cluster_id: "b", change: { to: "c", phase: "waiting" } });
+});
+
+test("ACTIVE-13: a former primary that deregisters and registers again is still one", () => {
+  startAgents({ promotion: WEBHOOK });
+  answerOf(promote("b"));
+  expect(activeAfter(10, "a", "b")).toBe("b");
+  answerOf(hubs.ask(at, { kind: "cluster-remove", clusterId: "a" }));
+  expect(state().former_primaries).toEqual(["a"]);
+  const offer = { endpoints: [{ url: "https://a.example" }], services: [{ name: "db" }] };
+  answerOf(hubs.ask(at, { kind: "cluster-register", cluster: { clusterId: "a", ...offer } }));
+  expect([activeAfter(120), state().standby]).toEqual(["b", null]);
+  expect(answerOf(readmit("a")).standby).toBe("a");
+});
+
+test("ACTIVE-14: no flag promotes a former primary, and a cancelled change makes none", () => {
+  start(ALONE, PROMOTED);
+  promote("c");
+  promote("a");
+  switchTo("b");
+  expect(state().former_primaries).toEqual(["a"]);
+  for (const flags of [{}, { force: true }, { force: true, skipPromotion: true }])
+    expect(promote("a", flags)).toMatchObject(REFUSED);
+  answerOf(readmit("a"));
+  switchTo("a");
+  expect(state()).toMatchObject({ cluster_id: "a", former_primaries: ["b"] });
+});
+
+test("ACTIVE-14: the old cluster can return until another has served, and each replaced target is a former primary", () => {
+  start(ALONE, PROMOTED);
+  hookStatus = 500;
+  switchTo("b");
+  expect(readmit("b")).toMatchObject({ problem: { code: "not_former_primary" } });
+  switchTo("c");
+  expect(promote("b")).toMatchObject(REFUSED);
+  switchTo("a", { skipPromotion: true });
+  expect(state()).toMatchObject({ cluster_id: "a", standby: null, former_primaries: ["b", "c"] });
+});
+
+test("ACTIVE-14: a readmission can be repeated, is refused for other clusters, and announces nothing", () => {
+  start(ALONE, PROMOTED);
+  switchTo("b");
+  expect(readmit("x")).toMatchObject({ problem: { code: "cluster_unknown" } });
+  expect(readmit("a", { service: "bd" })).toMatchObject({ problem: { code: "service_unknown" } });
+  for (const id of ["b", "c"]) expect(readmit(id)).toMatchObject({ problem: { code: "not_former_primary" } });
+  const [announced, first] = [messages().length, answerOf(readmit("a", { idempotencyKey: "first" }))];
+  expect(answerOf(readmit("a"))).toEqual(first);
+  expect([order(watch(6_000)), messages().length]).toEqual([["b@2"], announced]);
+  switchTo("a");
+  switchTo("c");
+  expect(answerOf(readmit("a", { idempotencyKey: "first" })).former_primaries).toEqual(["a", "b"]);
+});
+
+test("ACTIVE-15: former primaries outlast renames, rollbacks, and the removal of their entry or of any option", () => {
+  start(ALONE, PROMOTED);
+  switchTo("b");
+  const formerOf = (name: string) => world.hubs.get(at)?.features.view.active.of("default", name)?.former_primaries;
+  const renamed = A_B_C.map((each) => ({ ...each, id: `new-${each.id}` }));
+  declare({ ...PROMOTED, name: "shop", clusters: renamed });
+  expect(formerOf("shop")).toEqual(["new-a"]);
+  hubs.apply(at, { kind: "rollback" });
+  expect(formerOf("db")).toEqual(["a"]);
+  const others = A_B_C.slice(1);
+  for (const between of [{ clusters: A_B_C }, { failover: "nearest", clusters: others.slice(0, 1) }] as const) {
+    declare(between as Partial<DeclaredService>);
+    declare(PROMOTED);
+    expect(formerOf("db")).toEqual(["a"]);
+  }
+  declare({ ...PROMOTED, clusters: others });
+  declare({ ...PROMOTED, clusters: [{ ...cluster("a", "east"), id: "again" }, ...others] });
+  expect(state()).toMatchObject({ standby: "c", former_primaries: ["again"] });
+  answerOf(readmit("again"));
+  declare(PROMOTED);
+  expect(state()).toMatchObject({ standby: "a", former_primaries: [] });
+});
+
+test("ACTIVE-15: a service that keeps only a former primary and a new cluster starts with the new one", () => {
+  start(ALONE, { promotion: WEBHOOK });
+  switchTo("b");
+  hubs.allow = ["a"];
+  declare({ name: "shop", promotion: WEBHOOK, clusters: [cluster("a", "east"), cluster("d", "east")] });
+  world.run(6_000);
+  expect(world.hubs.get(at)?.features.view.active.of("default", "shop")).toMatchObject({
+    cluster_id: "d",
+    standby: null,
+  });
+});
+
+test("ACTIVE-15: a restore brings the former primaries back, and undoes no later readmission or promotion", () => {
+  start(ALONE, PROMOTED);
+  const first = savedDecisionSchema.parse(stored().decision);
+  switchTo("b");
+  switchTo("c");
+  answerOf(readmit("b"));
+  const last = savedDecisionSchema.parse(stored().decision);
+  expect(restoreFrom(first)).toMatchObject({ cluster_id: "c", former_primaries: ["a"] });
+  answerOf(readmit("a"));
+  for (const saved of [first, last]) expect(restoreFrom(saved).former_primaries).toEqual([]);
+  start(ALONE, PROMOTED);
+  expect(restoreFrom(last)).toMatchObject({ cluster_id: "c", standby: "b", former_primaries: ["a"] });
+});
+
+test("ACTIVE-15: a new federation that keeps its own active cluster learns the primaries of a backup", () => {
+  start(ALONE, PROMOTED);
+  switchTo("c");
+  const after = restoreFrom({ cluster_id: "b", previous: "a", epoch: 2 });
+  expect(after).toMatchObject({ cluster_id: "c", former_primaries: ["a", "b"] });
+});
+
+test.each<[Partial<SavedDecision>, string[]]>([
+  [{ cluster_id: "a", epoch: 1 }, []],
+  [{ cluster_id: "b", epoch: 2, previous: "c" }, ["a", "c"]],
+  [{ cluster_id: "a", epoch: 2, previous: "b" }, ["b"]],
+  [{ cluster_id: "a", epoch: 3, previous: "b" }, ["b", "c"]],
+])("ACTIVE-15: a backup without a history, %j, has the former primaries %j", (saved, former_primaries) => {
+  start(ALONE, PROMOTED);
+  expect(restoreFrom(saved)).toMatchObject({ cluster_id: saved.cluster_id, former_primaries });
+});
+
+test("ACTIVE-15: changes that the history has missed leave no former primary as a standby", () => {
+  start(ALONE, PROMOTED);
+  overwrite({ cluster_id: "b", previous: "a", epoch: 2, history: undefined });
+  expect(state()).toMatchObject({ standby: "c", former_primaries: ["a"] });
+  answerOf(readmit("a"));
+  overwrite({ cluster_id: "c", previous: "b", epoch: 3 });
+  expect(state()).toMatchObject({ standby: "a", former_primaries: ["b"] });
+  overwrite({ cluster_id: "b", previous: "c", epoch: 6 });
+  expect([state().former_primaries, afterFailure()]).toEqual([["a", "c"], "b"]);
+  answerOf(readmit("c"));
+  expect([afterFailure(), state().former_primaries]).toEqual(["c", ["a", "b"]]);
+});
+
+test.each([true, false])(
+  "ACTIVE-13: a stored change to a former primary is cancelled (automatic: %s)",
+  (is_automatic) => {
+    start(ALONE, { promotion: WEBHOOK });
+    switchTo("b");
+    failing.add("b");
+    world.run(10_000);
+    overwrite(begun(stored().decision, { to: "a", reason: "", is_automatic, is_forced: !is_automatic }, world.now));
+    world.run(10_000);
+    expect(state()).toMatchObject({ cluster_id: "b", change: null });
+  },
+);

@@ -34,6 +34,8 @@ export interface ActiveService {
   readonly lacks_quorum: boolean;
   /** The cluster that an automatic change would choose now. */
   readonly standby: ClusterId | null;
+  /** The clusters that are no standbys until they are readmitted, registered ones first. Missing without a promotion. */
+  readonly former_primaries?: readonly ClusterId[] | undefined;
   readonly automatic_failover: boolean;
   readonly promotion: { readonly type: "webhook" | "agent"; readonly timeout_ms: DurationMs } | null;
 }

@@ -6,6 +6,7 @@ import type { ClusterId } from "../../base/types.ts";
 import { tierOf } from "../../catalog/routing/index.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
 import type { DeclaredService } from "../declaration/declaration.ts";
+import { type Designation, formerPrimariesOf } from "./history.ts";
 
 export interface Candidate {
   readonly id: ClusterId;
@@ -17,6 +18,8 @@ export interface Candidate {
   readonly isSilent: boolean;
   /** As in the cluster's record. */
   readonly reportsReadiness: boolean | null;
+  /** True if it waits for its readmission. */
+  readonly isFormerPrimary: boolean;
 }
 
 export const UNCONFIRMED = "has no hub that can check it";
@@ -27,19 +30,36 @@ export function candidatesOf(
   catalog: Pick<CatalogView, "clustersOffering">,
   namespace: string,
   service: DeclaredService,
+  designation: Designation,
 ): Candidate[] {
   const views = new Map(clustersServing(catalog, namespace, service.name).map((view) => [view.record.clusterId, view]));
   const declared = new Map(service.clusters.map((cluster) => [cluster.id, cluster]));
-  return [...new Set([...declared.keys(), ...[...views.keys()].sort()])]
+  const ids = [...new Set([...declared.keys(), ...[...views.keys()].sort()])];
+  const former = new Set(awaitingReadmission(service, designation, ids));
+  return ids
     .map((id) => {
       const [view, entry] = [views.get(id), declared.get(id)];
       const priority = entry || !view ? (entry?.priority ?? 0) : tierOf(view);
       const [isDeclared, fault] = [entry !== undefined, faultOf(view, service.name)];
       const isSilent = fault !== null && !isDeclared && (!view || lacksAgent(view));
       const reportsReadiness = isDeclared ? null : (view?.record.reportsReadiness ?? null);
-      return { id, priority, isDeclared, fault, isSilent, reportsReadiness };
+      return { id, priority, isDeclared, fault, isSilent, reportsReadiness, isFormerPrimary: former.has(id) };
     })
     .sort((a, b) => a.priority - b.priority);
+}
+
+/** Returns undefined for a service without a promotion, whose clusters are assumed to share their data. */
+export function awaitingReadmission(
+  { promotion }: DeclaredService,
+  designation: Designation,
+  clusters: readonly ClusterId[],
+): ClusterId[] | undefined {
+  return promotion && formerPrimariesOf(designation, clusters);
+}
+
+/** The cluster with which a service starts. Its health does not matter, because it holds the data. */
+export function firstChoiceOf(candidates: readonly Candidate[]): Candidate | undefined {
+  return candidates.find(({ isFormerPrimary }) => !isFormerPrimary);
 }
 
 export function faultIn(candidates: readonly Candidate[], id: ClusterId): string | null {
@@ -47,8 +67,15 @@ export function faultIn(candidates: readonly Candidate[], id: ClusterId): string
   return candidate ? candidate.fault : UNREGISTERED;
 }
 
+/** The clusters that an automatic change may choose, in the order of preference. */
+export function standbysOf(candidates: readonly Candidate[], active: ClusterId | null): ClusterId[] {
+  return candidates.flatMap(({ id, fault, isFormerPrimary }) =>
+    id !== active && fault === null && !isFormerPrimary ? id : [],
+  );
+}
+
 export function standbyOf(candidates: readonly Candidate[], active: ClusterId | null): ClusterId | null {
-  return candidates.find(({ id, fault }) => id !== active && fault === null)?.id ?? null;
+  return standbysOf(candidates, active)[0] ?? null;
 }
 
 function faultOf(view: ClusterView | undefined, service: string): string | null {

@@ -4,6 +4,7 @@ import { idSchema } from "../../base/input/schemas.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import type { ActiveChange } from "./answers.ts";
+import { historyOf, historySchema, isSameHistory, merged, type PrimaryHistory, withPrimaries } from "./history.ts";
 
 /** The rest of the key is `NAMESPACE/SERVICE`. */
 export const ACTIVE_PREFIX = "mpreg/active/";
@@ -38,6 +39,10 @@ export interface Decision {
   readonly refusal?: string | undefined;
   /** The saved epoch, if the cluster was chosen by a restore. */
   readonly restored_from?: number | undefined;
+  /** Read it with `historyOf`. It is also kept while the service has no promotion, because it may get one. */
+  readonly history?: PrimaryHistory | undefined;
+  /** The Idempotency-Key of the last `readmit`. A late repetition must not readmit a cluster that was active again. */
+  readonly readmit_request?: string | undefined;
 }
 
 export type Changing = Decision & { readonly change: Change };
@@ -49,7 +54,9 @@ export const savedDecisionSchema = z.object({
   cluster_id: idSchema.nullable(),
   epoch: z.int().min(0),
   since: z.iso.datetime().nullish(),
-  change: z.object({ to: idSchema, skips_promotion: z.boolean().optional() }).nullable(),
+  previous: idSchema.nullish(),
+  change: z.object({ to: idSchema, attempt: z.int().optional(), skips_promotion: z.boolean().optional() }).nullable(),
+  history: historySchema.optional(),
 });
 export type SavedDecision = z.output<typeof savedDecisionSchema>;
 
@@ -97,6 +104,7 @@ export function begun(decision: Decision, wanted: Wanted, now: Millis): Changing
   return {
     ...decision,
     change,
+    history: historyOf(decision),
     refusal: undefined,
     restored_from: undefined,
     stuck_in: decision.cluster_id === null ? decision.stuck_in : null,
@@ -109,12 +117,11 @@ export function cancelled(decision: Changing): Decision {
 }
 
 /** Starts the next attempt to promote. Only allowed once the old leases have ended. */
-export function attempted({ change, ...decision }: Changing): Changing {
+export function attempted(decision: Changing): Changing {
+  const { change } = decision;
   return {
-    ...decision,
+    ...inNextEpoch(decision),
     cluster_id: null,
-    previous: decision.cluster_id ?? decision.previous,
-    epoch: change.epoch,
     change: { ...change, phase: "promoting", attempt: change.attempt + 1 },
   };
 }
@@ -124,12 +131,11 @@ export function failed({ change, ...decision }: Changing, error: string): Changi
 }
 
 /** Only allowed once the old leases have ended. */
-export function completed({ change, ...decision }: Changing, leaseMs: DurationMs, now: Millis): Decision {
+export function completed(decision: Changing, leaseMs: DurationMs, now: Millis): Decision {
+  const { change } = decision;
   return {
-    ...decision,
+    ...inNextEpoch(decision),
     cluster_id: change.to,
-    previous: decision.cluster_id ?? decision.previous,
-    epoch: change.epoch,
     lease_ms: leaseMs,
     since: isoTime(now),
     reason: change.reason,
@@ -137,7 +143,14 @@ export function completed({ change, ...decision }: Changing, leaseMs: DurationMs
   };
 }
 
-/** Returns `present` itself if the backup has nothing later. */
+/** The new cluster counts as a primary from the first attempt, because a failed promotion may have taken effect. */
+function inNextEpoch(decision: Changing): Changing {
+  const { cluster_id, previous, change } = decision;
+  const history = withPrimaries(historyOf(decision), [cluster_id, change.to], change.epoch);
+  return { ...decision, previous: cluster_id ?? previous, epoch: change.epoch, history };
+}
+
+/** Returns `present` itself if the backup adds nothing. */
 export function restored(present: Decision, saved: SavedDecision, now: Millis): Decision {
   // A change that was under way has probably been completed since, and a promotion may be repeated.
   const to = saved.change?.to ?? saved.cluster_id;
@@ -147,10 +160,27 @@ export function restored(present: Decision, saved: SavedDecision, now: Millis): 
   const epoch = Math.max(saved.epoch + 1, epochByClock(now));
   const direct = { reason: "a backup was restored", is_forced: true, skips_promotion: true };
   if (chosen === null && hasReached) return present;
-  if (chosen !== null && knowsBetter(present, saved, hasReached))
-    return hasReached ? present : begun(present, { ...direct, to: chosen, ...present.change, epoch }, now);
+  if (chosen !== null && knowsBetter(present, saved, hasReached)) {
+    const kept = withSavedPrimaries(present, saved);
+    return hasReached ? kept : begun(kept, { ...direct, to: chosen, ...present.change, epoch }, now);
+  }
   const skips_promotion = saved.change === null || saved.change.skips_promotion === true;
-  return { ...begun(present, { ...direct, to, epoch, skips_promotion }, now), restored_from: saved.epoch };
+  // The present primary is added again, because the backup may have it as a readmitted cluster.
+  const history = withPrimaries(
+    merged(historyOf(present), historyOf(saved)),
+    [present.cluster_id ?? chosen],
+    present.epoch,
+  );
+  return { ...begun(present, { ...direct, to, epoch, skips_promotion }, now), restored_from: saved.epoch, history };
+}
+
+/** A new federation that has chosen a cluster of its own does not know the primaries of the old one. */
+function withSavedPrimaries(present: Decision, saved: SavedDecision): Decision {
+  // The backup has the same decision, perhaps from before a rename of the clusters.
+  if (present.since !== null && present.since === saved.since) return present;
+  const own = historyOf(present);
+  const history = merged(historyOf(saved), own);
+  return isSameHistory(history, own) ? present : { ...present, history };
 }
 
 /** A new federation counts its epochs from 1 again, so they alone do not show which decision is the later one. */

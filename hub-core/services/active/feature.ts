@@ -72,6 +72,7 @@ export const activeCluster: Feature<"active", "declarations"> = {
       },
     },
     "active-promote": { ...change("service.promote"), needsSync: true },
+    "active-readmit": { ...change("service.readmit"), needsSync: true },
     "active-report": {
       ...change("service.promotion_report"),
       // A site is down until its promotion is reported.

@@ -6,8 +6,10 @@ import { isoTime } from "../../base/time/iso-time.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { PROMOTION_TIMEOUT_MS, type Promotion } from "../declaration/declaration.ts";
 import { type Post, type PostOutcome, UNANSWERED } from "../notifications/index.ts";
+import type { ActiveService } from "./answers.ts";
 import type { Changing, Decision } from "./decision.ts";
 import { type ServiceName, serviceKey } from "./lease.ts";
+import { readmissionText } from "./text.ts";
 
 /** A new leader announces a change again in case the old one did not, but only while the first copy is remembered. */
 const ANNOUNCED_WITHIN_MS: DurationMs = 600_000;
@@ -41,8 +43,8 @@ export function abandonmentOf({ namespace, service }: ServiceName, { change, stu
   return [{ ...about, phase: "ended", severity: "critical", summary, impact, path: "/console/" }];
 }
 
-export function announcementsOf(name: ServiceName, decision: Decision, now: Millis): Announcement[] {
-  const { namespace, service } = name;
+export function announcementsOf(shown: ActiveService, decision: Decision, now: Millis): Announcement[] {
+  const { namespace, service } = shown;
   const { cluster_id, previous, epoch, since, reason, change, stuck_in } = decision;
   const about = { namespace, subject: `service/${service}/active`, path: "/console/" };
   const stuck = { ...about, id: `promotion/${stuck_in}/${service}`, severity: "critical" } as const;
@@ -53,7 +55,8 @@ export function announcementsOf(name: ServiceName, decision: Decision, now: Mill
   }
   if (change || since === null || now - Date.parse(since) > ANNOUNCED_WITHIN_MS) return [];
   const summary = `${cluster_id} is now the active cluster of ${service}, because ${reason}.`;
-  const impact = `All requests go to ${cluster_id} with the epoch ${epoch}, and they do not return by themselves.`;
+  const moved = `All requests go to ${cluster_id} with the epoch ${epoch}, and they do not return by themselves.`;
+  const impact = [moved, ...readmissionText(shown)].join(" ");
   if (stuck_in !== null) return [{ ...stuck, phase: "ended", summary, impact }];
   if (previous === null) return [];
   return [{ ...about, id: `active/${epoch}/${service}`, phase: "notice", severity: "warning", summary, impact }];

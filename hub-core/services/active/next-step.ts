@@ -2,7 +2,15 @@
 import { type Backoff, delayOf } from "../../base/time/backoff.ts";
 import type { Millis } from "../../base/types.ts";
 import { type FailoverOptions, PROMOTION_TIMEOUT_MS } from "../declaration/declaration.ts";
-import { type Candidate, faultIn, standbyOf, UNCONFIRMED, UNREGISTERED } from "./candidates.ts";
+import {
+  type Candidate,
+  faultIn,
+  firstChoiceOf,
+  standbyOf,
+  standbysOf,
+  UNCONFIRMED,
+  UNREGISTERED,
+} from "./candidates.ts";
 import {
   attempted,
   begun,
@@ -48,7 +56,8 @@ export function nextStep(decision: Decision, situation: Situation): Step {
 }
 
 /** The agent of a standby may register before that of the primary, so a standby waits and is then promoted. */
-function chooseFirst(decision: Decision, { candidates: [best], faultySince, now, timing }: Situation): Step {
+function chooseFirst(decision: Decision, { candidates, faultySince, now, timing }: Situation): Step {
+  const best = firstChoiceOf(candidates);
   if (!best) return NEVER;
   const first = begun(decision, { to: best.id, reason: "it was the first choice", is_forced: true }, now);
   if (best.isDeclared || best.priority === 0) return completed(first, timing.leaseMs, now);
@@ -75,14 +84,17 @@ function wait(decision: Changing, situation: Situation): Step {
   const { options, candidates, haveLeasesEnded } = situation;
   const { cluster_id: active, change } = decision;
   if (active === null) return prepare(decision, situation);
-  const isReady = change.is_forced || faultIn(candidates, change.to) === null;
   if (!change.is_automatic) {
     if (!haveLeasesEnded) return NEVER;
-    if (!isReady) return cancelled(decision);
+    if (!change.is_forced && faultIn(candidates, change.to) !== null) return cancelled(decision);
+    // The request was checked, but an apply or a restore may have come since. A restore's own choice stands.
+    const isOutdated = candidates.some(({ id, isFormerPrimary }) => id === change.to && isFormerPrimary);
+    if (isOutdated && decision.restored_from === undefined) return cancelled(decision);
     if (canPromote(decision, situation)) return prepare(decision, situation);
     return { ...cancelled(decision), refusal: withoutAgent(change.to) };
   }
-  const to = isReady ? change.to : standbyOf(candidates, active);
+  const standbys = standbysOf(candidates, active);
+  const to = standbys.includes(change.to) ? change.to : standbyOf(candidates, active);
   const hasFailed = faultIn(candidates, active) !== null && situation.now >= situation.excusedUntil;
   if (to === null || !hasFailed || options.automatic_failover === false) return cancelled(decision);
   if (!haveLeasesEnded) return NEVER;
@@ -90,7 +102,6 @@ function wait(decision: Changing, situation: Situation): Step {
   if (canPromote(next, situation)) return prepare(next, situation);
   // No agent can promote this standby, so the next healthy standby becomes the target. The decision still names the old
   // cluster as active, so that cluster serves again if it recovers.
-  const standbys = candidates.filter(({ id, fault }) => id !== active && fault === null).map(({ id }) => id);
   const other = standbys[(standbys.indexOf(change.to) + 1) % standbys.length] ?? to;
   if (other === change.to && change.error !== null) return NEVER;
   return { ...decision, change: { ...change, to: other, error: withoutAgent(to) } };

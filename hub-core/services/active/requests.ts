@@ -20,7 +20,9 @@ import {
   restored,
   type SavedDecision,
 } from "./decision.ts";
+import { formerPrimariesOf, historyOf, withReadmitted } from "./history.ts";
 import { type Leases, RETRY_MS, type ServiceName, serviceKey } from "./lease.ts";
+import { readmitCommandFor } from "./text.ts";
 import { timingOf } from "./timing.ts";
 
 interface Promote extends ServiceName {
@@ -31,11 +33,17 @@ interface Promote extends ServiceName {
   readonly idempotencyKey: string;
 }
 
+interface Readmit extends ServiceName {
+  readonly kind: "active-readmit";
+  readonly clusterId: ClusterId;
+  readonly idempotencyKey: string;
+}
+
 type Report = { readonly kind: "active-report" } & ServiceName & PromotionResult;
 type Restore = { readonly kind: "active-restore"; readonly saved: SavedDecision } & ServiceName;
 
 /** These need a member of the global group, and its quorum. */
-export type ActiveWrite = Promote | Report | Restore;
+export type ActiveWrite = Promote | Readmit | Report | Restore;
 
 export type ActiveRequest =
   | ActiveWrite
@@ -55,6 +63,7 @@ export interface ActiveAnswers {
   "active-leases": Leases;
   "active-list": ActiveList;
   "active-promote": ActiveService;
+  "active-readmit": ActiveService;
   "active-report": ActiveService;
   "active-restore": null;
 }
@@ -152,6 +161,7 @@ function changed(
   if (request.kind === "active-restore") return answered(restored(present, request.saved, now));
   const governed = hub.active.services.get(serviceKey(request));
   if (!governed) return notSingleActive(hub, request);
+  if (request.kind === "active-readmit") return readmitted(hub, governed, present, request);
   return request.kind === "active-promote"
     ? promoted(hub, governed, present, request, caller, now)
     : reported(hub, present, request, now);
@@ -172,9 +182,12 @@ function promoted(
   if (isUnderWay && change.skips_promotion === skipPromotion && change.is_forced === force) return answered(present);
   const candidates = active.candidatesOf(governed);
   const clusters = candidates.map(({ id }) => id);
-  if (!clusters.includes(to)) {
-    const detail = `The service ${service} has no cluster ${to}. Its clusters: ${clusters.join(", ") || "none"}.`;
-    return refused(404, "cluster_unknown", detail, { clusters });
+  if (!clusters.includes(to)) return unknownCluster(service, to, clusters);
+  // Until another cluster has served, the last active one has every acknowledged write. A restore replaces one that has not.
+  const hasAllWrites = present.cluster_id === null && to === present.previous && present.restored_from === undefined;
+  if (!hasAllWrites && candidates.some(({ id, isFormerPrimary }) => id === to && isFormerPrimary)) {
+    const detail = `${to} counts as a former primary of ${service} and may lack later writes, so nothing was changed. Once it has the current data, run ${readmitCommandFor(governed, to)}.`;
+    return refused(409, "former_primary", detail, { cluster_id: to });
   }
   const fault = faultIn(candidates, to);
   if (fault !== null && !force) {
@@ -186,6 +199,31 @@ function promoted(
     ...begun(present, { to, reason, is_forced: force, skips_promotion: skipPromotion }, now),
     request,
   });
+}
+
+/** The cluster need not be healthy or registered, so that an operator can also take a retired one off the list. */
+function readmitted(
+  { active }: Parts,
+  governed: Governed,
+  present: Decision,
+  { service, clusterId: id, idempotencyKey }: Readmit,
+): Reply<Decision> {
+  if (idempotencyKey === present.readmit_request) return answered(present);
+  const history = historyOf(present);
+  const clusters = active.candidatesOf(governed).map((candidate) => candidate.id);
+  const isFormer = formerPrimariesOf(present, clusters).includes(id);
+  if (isFormer) return answered({ ...present, history: withReadmitted(history, id), readmit_request: idempotencyKey });
+  if (history.readmitted.includes(id)) return answered(present);
+  const isCurrent = id === (present.cluster_id ?? present.change?.to);
+  if (!isCurrent && !clusters.includes(id)) return unknownCluster(service, id, clusters);
+  const current = present.cluster_id === null ? "is being promoted for" : "is the active cluster of";
+  const detail = `${id} ${isCurrent ? current : "is already a standby of"} ${service}, so nothing was changed. Only a former primary can be readmitted.`;
+  return refused(409, "not_former_primary", detail, { cluster_id: id });
+}
+
+function unknownCluster(service: string, id: ClusterId, clusters: readonly ClusterId[]): Reply<never> {
+  const detail = `The service ${service} has no cluster ${id}. Its clusters: ${clusters.join(", ") || "none"}.`;
+  return refused(404, "cluster_unknown", detail, { clusters });
 }
 
 /** A success counts for any attempt of the epoch, because it may arrive after the leader has stopped waiting. */

@@ -1,5 +1,9 @@
 /** Describes the state of a `single_active` service, for the command line and the console. */
+import { type ClusterId, DEFAULT_NAMESPACE } from "../../base/types.ts";
 import type { ActiveService } from "../active/answers.ts";
+import type { ServiceName } from "./lease.ts";
+
+const MOST_NAMED = 5;
 
 export function activeText(active: ActiveService): string {
   const { cluster_id, epoch, change, standby, automatic_failover } = active;
@@ -10,7 +14,28 @@ export function activeText(active: ActiveService): string {
   const state = cluster_id === null ? "No cluster is active." : `${cluster_id} is active, in epoch ${epoch}.`;
   if (change?.error) return `${state} The promotion of ${change.to} has failed, and is repeated: ${change.error}`;
   if (change) return `${state} ${change.to} is taking over: ${change.reason}`;
-  if (cluster_id === null) return state;
+  if (cluster_id === null) return [state, ...readmissionText(active)].join(" ");
   const next = standby === null ? "No standby is healthy." : `The standby is ${standby}.`;
-  return `${state} ${next}${automatic_failover ? "" : " Automatic failover is off."}`;
+  return [state, next, ...(automatic_failover ? [] : ["Automatic failover is off."]), ...readmissionText(active)].join(
+    " ",
+  );
+}
+
+/** Returns one text that names the clusters that wait for their readmission, or none. */
+export function readmissionText(active: ActiveService): string[] {
+  const { former_primaries: former = [] } = active;
+  const [first] = former;
+  if (first === undefined) return [];
+  const more = former.length > MOST_NAMED ? ` and ${former.length - MOST_NAMED} more` : "";
+  const state =
+    former.length === 1
+      ? `${first} counts as a former primary, so it is no standby. Once it`
+      : `${former.slice(0, MOST_NAMED).join(", ")}${more} count as former primaries, so they are no standbys. Once one`;
+  return [
+    `${state} replicates from the new primary, run ${readmitCommandFor(active, former.length === 1 ? first : "CLUSTER")}.`,
+  ];
+}
+
+export function readmitCommandFor({ namespace, service }: ServiceName, cluster: ClusterId): string {
+  return `mpreg services readmit ${service} ${cluster}${namespace === DEFAULT_NAMESPACE ? "" : ` --namespace ${namespace}`}`;
 }

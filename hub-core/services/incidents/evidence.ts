@@ -10,10 +10,18 @@ import type { MadeDecision } from "../../catalog/replay/index.ts";
 import { onItsSide } from "../../catalog/routing/index.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { Host, States } from "../../hub/feature.ts";
+import { readmissionText } from "../active/text.ts";
 import { singleActiveIn } from "../declaration/declaration.ts";
 import { isSick } from "../passive-health/sick-endpoint.ts";
 import { type ServingState, serversOf } from "../serving/serving.ts";
-import { type AffectedService, DETAIL_BYTES, FALLBACK_OF, type Fault, type PriorChange } from "./records.ts";
+import {
+  type AffectedService,
+  DETAIL_BYTES,
+  FALLBACK_OF,
+  type Fault,
+  NO_FAILOVER,
+  type PriorChange,
+} from "./records.ts";
 import type { Scene, Serving } from "./scene.ts";
 
 export type Sources = Pick<Host, "missingHubs" | "registry"> &
@@ -77,6 +85,16 @@ export function servingIn({ registry, canaries, active, passiveHealth, missingHu
   return { catalog: registry.catalog, splits: canaries.splits, activeOf, sick: passiveHealth.sick, lacksRecords };
 }
 
+/** Adds the reason to the outage of a service whose other clusters wait for their readmission, and removes it later. */
+export function withFormerPrimaries(fault: Fault, { active }: Sources): Fault {
+  const [first] = fault.seen;
+  if (fault.kind !== "service" || fault.end || !first) return fault;
+  const service = active.of(fault.namespace ?? "", fault.name);
+  const [text] = service?.standby === null && service.change === null ? readmissionText(service) : [];
+  if (text) return { ...fault, seen: [first, { ...first, detail: cutToBytes(`${NO_FAILOVER}${text}`, DETAIL_BYTES) }] };
+  return { ...fault, seen: fault.seen.filter(({ detail }) => !detail.startsWith(NO_FAILOVER)) };
+}
+
 /** Reads the clusters of each service only when it is asked for, because few services fit into a report. */
 export function* withRemainingOf(
   services: readonly Service[],
@@ -94,7 +112,7 @@ function withRemaining(
   { serving, sites }: Scene,
 ): AffectedService {
   if (sites.isPaused(namespace, name)) return { namespace, name, remaining: [] };
-  const isAutomatic = sources.active.of(namespace, name)?.automatic_failover;
+  const { automatic_failover: isAutomatic, former_primaries: former = [] } = sources.active.of(namespace, name) ?? {};
   // Without a quorum, no lease for an active cluster is renewed.
   if (isAutomatic !== undefined && lacksQuorum(faults)) return { namespace, name, remaining: [] };
   const lasting = faults.filter(({ kind, end }) => kind !== "endpoint" && !end);
@@ -105,7 +123,9 @@ function withRemaining(
   const remains = (cluster: ClusterView): boolean =>
     serversOf({ ...serving, catalog: { clustersOffering: () => [cluster] } }, namespace, name)
       .filter(({ isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isSick(cluster, name, serving.sick))
-      .some(({ hold }) => hold !== "stopped" && (hold !== "standby" || (isAutomatic && !hasErrors)));
+      .some(({ id, hold }) =>
+        hold === "standby" ? isAutomatic && !hasErrors && !former.includes(id) : hold !== "stopped",
+      );
   // Judging every cluster of every service would stop a hub with a full catalog for a second.
   let remaining: string[] = [];
   for (const cluster of serving.catalog.clustersOffering(name)) {

@@ -11,7 +11,14 @@ import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import type { Host } from "../../hub/feature.ts";
 import { RECENT_MS } from "../traffic/recent-visits.ts";
 import { returnNear } from "./absence.ts";
-import { changesBefore, type Sources, sampleQuestions, servicesOf, withRemainingOf } from "./evidence.ts";
+import {
+  changesBefore,
+  type Sources,
+  sampleQuestions,
+  servicesOf,
+  withFormerPrimaries,
+  withRemainingOf,
+} from "./evidence.ts";
 import {
   causesFirst,
   findFaults,
@@ -215,7 +222,8 @@ export class Recorder {
     const { id, before, beganAt, current } = draft;
     const sources = this.#hub;
     const at = Math.max(now, beganAt);
-    const all = draft.faults.map((fault): Fault => {
+    const explained = draft.faults.map((fault) => withFormerPrimaries(fault, sources));
+    const all = explained.map((fault): Fault => {
       if (fault.end || current.has(subjectOf(fault))) return fault;
       const outcome = lasting.has(subjectOf(fault)) ? "merged" : outcomeOf(fault, draft.faults, scene, mustMakeRoom);
       if (outcome === "recovered" && fault.kind === "service" && !isAnswering(fault, scene)) {

@@ -79,6 +79,9 @@ export type Fault = Decoded<typeof fault>;
 /** Precedes the list of silent hubs in a fault's detail, if the recorder does not know their clusters. */
 export const NO_RECORDS = "no records and ";
 
+/** Begins the detail that explains why a `single_active` service is not failed over. */
+export const NO_FAILOVER = "There is no failover. ";
+
 /** Begins the name of a fallback in `remaining`. No cluster's id has a blank. */
 export const FALLBACK_OF = "the fallback of ";
 /** `remaining` names some of the healthy clusters that the incident does not touch, or else the sites' fallbacks. */

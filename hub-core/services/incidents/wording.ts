@@ -2,7 +2,15 @@
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { missedOf } from "./absence.ts";
 import { causesFirst, hurtsVisitors } from "./faults.ts";
-import { type AffectedService, FALLBACK_OF, type Fault, NO_RECORDS, type Report, type TallyRow } from "./records.ts";
+import {
+  type AffectedService,
+  FALLBACK_OF,
+  type Fault,
+  NO_FAILOVER,
+  NO_RECORDS,
+  type Report,
+  type TallyRow,
+} from "./records.ts";
 
 const MOST_NAMED = 3;
 const UNITS = [
@@ -100,7 +108,10 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
   if (current("service").length > 0) {
     const hasVanished = faults.some((fault) => fault.hasVanished && !fault.end);
     const remedy = hasVanished ? " If the service was retired on purpose, end this incident." : "";
-    return `Visitors of ${listed(current("service"))} get errors${untilFallback(current("service"), services)}, because no healthy cluster is left to serve them.${remedy}`;
+    const details = faults.flatMap(({ end, seen }) => (end ? [] : seen.map(({ detail }) => detail)));
+    const reasons = details.filter((detail) => detail.startsWith(NO_FAILOVER)).slice(0, MOST_NAMED);
+    const outage = `Visitors of ${listed(current("service"))} get errors${untilFallback(current("service"), services)}, because no healthy cluster is left to serve them.${remedy}`;
+    return [outage, ...reasons].join(" ");
   }
   const stranded = services.filter(({ remaining }) => remaining.every(isFallback));
   if (stranded.some(({ name }) => current("errors").includes(name)))

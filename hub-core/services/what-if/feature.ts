@@ -1,5 +1,6 @@
 import type { Feature, Host, States } from "../../hub/feature.ts";
 import { extended } from "../../hub/requests/rules.ts";
+import { completed, isChanging } from "../active/decision.ts";
 import { type Active, policyOf } from "./policy.ts";
 import { WATCH_RECORDS, type WatchRecord } from "./records.ts";
 import type { HubUsage } from "./usage.ts";
@@ -54,9 +55,14 @@ function open(hub: Host & States<Needs>): LossWatch {
 }
 
 /** A change that is under way counts as done. */
-function activesOf({ active }: States<"active">): Active[] {
+function activesOf({ active, now }: Pick<Host, "now"> & States<"active">): Active[] {
   return [...active.services.values()].map((governed) => {
-    const { namespace, service, cluster_id, change, standby, automatic_failover } = active.describe(governed);
-    return { namespace, service, cluster_id: change?.to ?? cluster_id, standby, automatic_failover };
+    const { decision } = active.store.of(governed);
+    const done = isChanging(decision) ? completed(decision, decision.lease_ms, now) : decision;
+    const { namespace, service, cluster_id, standby, former_primaries, automatic_failover } = active.describe(
+      governed,
+      done,
+    );
+    return { namespace, service, cluster_id, standby, former_primaries, automatic_failover };
   });
 }

@@ -91,7 +91,8 @@ export class Losses {
   /** Supposes that the traffic of `subject` meets `clusters`. Loads up to `threshold` are not reported. */
   *judge(subject: Subject, threshold = 1, clusters = subject.clusters): Generator<void, Verdict> {
     yield* this.#pace.did(READING * clusters.length);
-    // A standby counts, because it can be promoted.
+    // A standby counts, because it can be promoted. A former primary cannot.
+    const former = this.#present.policy.actives.get(serviceKey(subject))?.former_primaries ?? [];
     const state = {
       catalog: { clustersOffering: () => clusters },
       splits: this.#present.policy.splits,
@@ -102,7 +103,9 @@ export class Losses {
     );
     const healthy = ready.map(({ cluster }) => cluster);
     // The router would fall back to a stopped version, but that version is known to be bad.
-    const serving = ready.filter(({ hold }) => hold !== "stopped").map(({ cluster }) => cluster);
+    const serving = ready
+      .filter(({ id, hold }) => hold !== "stopped" && !former.includes(id))
+      .map(({ cluster }) => cluster);
     const regions = Map.groupBy(serving, ({ record }) => record.region);
     const spare = regions.size > 1 ? 2 : Number(serving.length > 1);
     const losses: Loss[] = [
@@ -110,7 +113,7 @@ export class Losses {
       ...serving.map((one) => ({ loss: { kind: "cluster", name: one.record.clusterId }, lost: [one] }) as const),
     ];
     const total = losses.findLast(({ lost }) => lost.length === serving.length);
-    const stranding = total ? spotOf(subject, total, remainderText(healthy, total)) : null;
+    const stranding = total ? spotOf(subject, total, remainderText(healthy, former, total)) : null;
     if (serving.every((cluster) => capacityOf(cluster) === Infinity)) return { spare, stranding, overload: null };
     // The loss of a region with one cluster is the loss of that cluster.
     const isAlone = ({ record }: ClusterView): boolean => regions.get(record.region)?.length === 1;
@@ -226,11 +229,13 @@ function spotOf(
 }
 
 /** Describes what remains of `healthy` after a loss of all clusters that serve. */
-function remainderText(healthy: readonly ClusterView[], { loss }: Loss): string {
-  const remains = healthy.some(
+function remainderText(healthy: readonly ClusterView[], former: readonly string[], { loss }: Loss): string {
+  const left = healthy.filter(
     ({ record }) => loss.name !== (loss.kind === "region" ? record.region : record.clusterId),
   );
-  return remains ? "only a stopped version is left" : "no other cluster is left";
+  if (left.some(({ record }) => former.includes(record.clusterId)))
+    return "only a former primary is left (see mpreg services readmit)";
+  return left.length > 0 ? "only a stopped version is left" : "no other cluster is left";
 }
 
 function capacityOf({ record }: ClusterView): number {

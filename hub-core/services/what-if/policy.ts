@@ -21,7 +21,10 @@ import type { CatalogCopy } from "./copy.ts";
 import type { ClientGroup } from "./traffic.ts";
 
 /** A service with `failover: single_active`. */
-export type Active = Pick<ActiveService, "namespace" | "service" | "cluster_id" | "standby" | "automatic_failover">;
+export type Active = Pick<
+  ActiveService,
+  "namespace" | "service" | "cluster_id" | "standby" | "former_primaries" | "automatic_failover"
+>;
 
 export interface Policy {
   readonly splits: Splits;
@@ -45,7 +48,9 @@ export function serversIn(catalog: CatalogView, { splits, actives }: Policy, nam
 
 function activeIn(view: CatalogView, active: Active): ClusterId | null {
   const { namespace, service, cluster_id: clusterId, standby, automatic_failover: isAutomatic } = active;
-  const ready = clustersServing(view, namespace, service).filter((each) => each.vouched && isHealthy(each, service));
+  const ready = clustersServing(view, namespace, service).filter(
+    (each) => each.vouched && isHealthy(each, service) && !active.former_primaries?.includes(each.record.clusterId),
+  );
   if (!isAutomatic || ready.some(({ record }) => record.clusterId === clusterId)) return clusterId;
   const isLater = ({ record }: ClusterView): number => Number(record.clusterId !== standby);
   const [next] = ready.sort(

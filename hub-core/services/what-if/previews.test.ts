@@ -193,6 +193,17 @@ test("WHATIF-4: a weak spot names the loss and the fullest cluster, or only that
   ]);
 });
 
+test("ACTIVE-13: a former primary takes over in no prediction", () => {
+  const active = { ...ACTIVE, standby: null, former_primaries: ["web-tokyo"] };
+  const present = presentOf([at("london", { capacity: 100, load: 0.6 }), at("tokyo")], {}, [active]);
+  expect(preview(present, { drain: ["web-london"] })).toMatchObject({
+    moves: [],
+    warnings: [{ code: "still_active" }],
+  });
+  expect(preview(present, { fail: ["web-london"] }).warnings).toMatchObject([{ code: "no_cluster_left" }]);
+  expect(said(present)).toEqual([expect.stringContaining("web-london: only a former primary is left")]);
+});
+
 test("WHATIF-4: a version that a canary has stopped is no survivor", () => {
   const splits = { "default/web": [{ version: "2.0.0", tags: [], share: 0, canary: "stopped" }] } as const;
   const [old, bad] = [{ version: "1.0.0" }, { version: "2.0.0" }];

@@ -45,7 +45,7 @@ const POLICIES = [
   [BROADEST, "write-once", ["canary-start", "canary-stop", "canary-clear", "dns-pause", "notifications-test"]],
   [GLOBAL_HERE, "read", ["sites-plan", "sites-switch"]],
   [GLOBAL_HERE, "write", ["sites-write"]],
-  [GROUP, "write", ["active-promote", "active-report"]],
+  [GROUP, "write", ["active-promote", "active-readmit", "active-report"]],
   [SYNCED, "read", ["incident-get", "incident-list"]],
   [SYNCED, "write-once", ["incident-end"]],
 

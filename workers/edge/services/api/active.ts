@@ -21,13 +21,18 @@ const target = { namespace: idSchema.default(DEFAULT_NAMESPACE), cluster_id: idS
 const promoteSchema = z
   .strictObject({
     ...target,
-    force: z.boolean().default(false).openapi({ description: "Go ahead even if the cluster is not healthy" }),
+    force: z
+      .boolean()
+      .default(false)
+      .openapi({ description: "Go ahead even if the cluster is not healthy. A former primary is still refused" }),
     skip_promotion: z
       .boolean()
       .default(false)
       .openapi({ description: "Leave out the webhook or command, because the cluster has been prepared by hand" }),
   })
   .openapi("Promote");
+
+const readmitSchema = z.strictObject(target).openapi("Readmit");
 
 const reportSchema = z
   .strictObject({
@@ -61,6 +66,9 @@ const activeServiceSchema = z
     refusal: z.string().optional().openapi({ description: "Why the last change was cancelled before its promotion" }),
     lacks_quorum: z.boolean().openapi({ description: "True if the answering hub gets no leases, and may be behind" }),
     standby: z.string().nullable().openapi({ description: "The cluster that an automatic change would choose now" }),
+    former_primaries: z.array(z.string()).optional().openapi({
+      description: "The clusters that are no standbys until they are readmitted. Missing without a promotion",
+    }),
     automatic_failover: z.boolean(),
     promotion: z.object({ type: z.enum(["webhook", "agent"]), timeout_ms: z.int() }).nullable(),
   })
@@ -95,6 +103,15 @@ const postPromote = createRoute({
   responses: written,
 });
 
+const postReadmit = createRoute({
+  ...writing,
+  operationId: "readmitCluster",
+  path: "/api/services/{name}/readmit",
+  summary: "Make a former primary a standby again",
+  request: { params, headers: idempotencyHeader, body: body(readmitSchema) },
+  responses: written,
+});
+
 const postReport = createRoute({
   ...writing,
   middleware: requires("operator", "agent"),
@@ -126,6 +143,11 @@ export const activeRoutes = newRoutes()
     const idempotencyKey = writeKey(c);
     const asked = { namespace, service: c.req.valid("param").name, clusterId, force, skipPromotion, idempotencyKey };
     return sendReply(c, ask(c, { kind: "active-promote", ...asked }));
+  })
+  .openapi(postReadmit, async (c) => {
+    const { namespace, cluster_id: clusterId } = inOwnNamespace(c, c.req.valid("json"));
+    const asked = { namespace, service: c.req.valid("param").name, clusterId, idempotencyKey: writeKey(c) };
+    return sendReply(c, ask(c, { kind: "active-readmit", ...asked }));
   })
   .openapi(postReport, async (c) => {
     const { error, ...result } = inOwnNamespace(c, c.req.valid("json"));

@@ -1,0 +1,99 @@
+/**
+ * Remembers which clusters of a service have been its primary. A former primary no longer follows the active cluster,
+ * so it is no standby until an operator readmits it (ACTIVE-13 to ACTIVE-15).
+ */
+import { z } from "zod";
+import { idSchema } from "../../base/input/schemas.ts";
+import type { ClusterId } from "../../base/types.ts";
+
+/** The limit of each list. A cluster that drops out of either list counts as a former primary. */
+export const MAX_REMEMBERED = 32;
+
+export const historySchema = z.object({
+  /** The epoch up to which the lists were maintained. */
+  epoch: z.int().min(0),
+  /** The clusters that became active, or whose promotion began, since their last readmission. The oldest is first. */
+  primaries: z.array(idSchema).max(MAX_REMEMBERED),
+  /** The clusters that were readmitted, and have not been the primary since. */
+  readmitted: z.array(idSchema).max(MAX_REMEMBERED),
+  /** False if `primaries` may lack a cluster. Only the readmitted clusters are standbys then. */
+  is_complete: z.boolean(),
+});
+export type PrimaryHistory = Readonly<z.output<typeof historySchema>>;
+
+/** The fields that a decision and its copy in a backup have in common. */
+export interface Designation {
+  readonly cluster_id: ClusterId | null;
+  readonly epoch: number;
+  readonly previous?: ClusterId | null | undefined;
+  readonly change: { readonly to: ClusterId; readonly attempt?: number | undefined } | null;
+  /** Read it with `historyOf`, because it may be behind the other fields. */
+  readonly history?: PrimaryHistory | undefined;
+}
+
+/** The first active cluster has the epoch 1, so no cluster can be a former primary before the epoch 2. */
+const NO_HISTORY: PrimaryHistory = { epoch: 1, primaries: [], readmitted: [], is_complete: true };
+
+/**
+ * Returns the history up to the present epoch. A decision may have changed without its history. `previous` accounts for
+ * one such change. After more than one, any cluster may have been the primary.
+ */
+export function historyOf({ cluster_id, epoch, previous, change, history }: Designation): PrimaryHistory {
+  const known = history ?? NO_HISTORY;
+  if (epoch === 0 || (cluster_id === null && change === null)) return { ...known, epoch };
+  // It is null after an operator has replaced a promotion, until the next one begins.
+  const primary = cluster_id ?? (change?.attempt ? change.to : null);
+  // A history that lacks a cluster of its own epoch has missed a rename.
+  const accountsFor = (id: ClusterId): boolean => history === undefined || history.primaries.includes(id);
+  if (history?.epoch === epoch && (primary === null || accountsFor(primary))) return history;
+  const isFirst = history === undefined && epoch === 1;
+  const isNext = epoch === known.epoch + 1 && !!previous && accountsFor(previous);
+  const base = primary !== null && (isFirst || isNext) ? known : { ...known, readmitted: [], is_complete: false };
+  return withPrimaries(base, [previous, primary], epoch);
+}
+
+/** Records that the clusters have been the primary, in this order. Missing ids are skipped. */
+export function withPrimaries(
+  history: PrimaryHistory,
+  ids: readonly (ClusterId | null | undefined)[],
+  epoch: number,
+): PrimaryHistory {
+  const added = new Set(ids.flatMap((id) => id ?? []));
+  const primaries = [...history.primaries.filter((id) => !added.has(id)), ...added];
+  return bounded({ ...history, epoch, primaries });
+}
+
+export function withReadmitted(history: PrimaryHistory, cluster: ClusterId): PrimaryHistory {
+  const primaries = history.primaries.filter((id) => id !== cluster);
+  return bounded({ ...history, primaries, readmitted: [...history.readmitted, cluster] });
+}
+
+/** Keeps the primaries of both histories. Only the readmissions of the later one count. */
+export function merged(earlier: PrimaryHistory, later: PrimaryHistory): PrimaryHistory {
+  const known = new Set([...later.primaries, ...later.readmitted]);
+  const primaries = [...earlier.primaries.filter((id) => !known.has(id)), ...later.primaries];
+  return bounded({ ...later, primaries, is_complete: earlier.is_complete && later.is_complete });
+}
+
+/** Applies the limits. A cluster that is in both lists counts as a primary. */
+export function bounded(history: PrimaryHistory): PrimaryHistory {
+  const primaries = new Set(history.primaries);
+  return {
+    epoch: history.epoch,
+    primaries: [...primaries].slice(-MAX_REMEMBERED),
+    readmitted: [...new Set(history.readmitted).difference(primaries)].slice(-MAX_REMEMBERED),
+    is_complete: history.is_complete && primaries.size <= MAX_REMEMBERED,
+  };
+}
+
+export function isSameHistory(a: PrimaryHistory, b: PrimaryHistory): boolean {
+  return JSON.stringify(bounded(a)) === JSON.stringify(bounded(b));
+}
+
+/** Returns the former primaries among `clusters`, followed by those that are not registered now but may return. */
+export function formerPrimariesOf(designation: Designation, clusters: readonly ClusterId[]): ClusterId[] {
+  const { primaries, readmitted, is_complete } = historyOf(designation);
+  const present = clusters.filter((id) => (is_complete ? primaries.includes(id) : !readmitted.includes(id)));
+  const current = designation.cluster_id ?? designation.change?.to;
+  return [...new Set([...present, ...primaries.toReversed()])].filter((id) => id !== current);
+}
