@@ -65,6 +65,7 @@ export const EXAMPLES: readonly string[] = [
   "mpreg services list",
   "mpreg services show checkout",
   "mpreg services promote orders orders-ashburn",
+  "mpreg services readmit orders orders-dublin",
   "mpreg hubs list --region eu-west",
   "mpreg hubs show global-hub",
   "mpreg hubs remove local-eu-2",

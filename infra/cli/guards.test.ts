@@ -64,7 +64,7 @@ const GUARDED: Record<string, readonly [loss: string, file: string, title: strin
 /** The commands that change something without asking, by the reason. */
 const SAFE: Record<string, readonly string[]> = {
   "It only adds something, or brings it back.": [
-    ...["clusters undrain", "undrain", "regions add", "servers add", "maintenance off"],
+    ...["clusters undrain", "undrain", "services readmit", "regions add", "servers add", "maintenance off"],
     ...["leases grant", "leases renew", "token unrevoke", "chaos heal", "chaos start"],
   ],
   "It only asks for a check or a message.": ["clusters check", "notifications test"],

@@ -76,6 +76,7 @@ export const POINTERS: Readonly<Record<string, Readonly<Record<string, string>>>
     "import load": "mpreg apply loads a sites file, and mpreg restore a backup.",
     unlock: "A lock ends with its command. To end it earlier, run mpreg leases revoke LEASE.",
     promote: "Run mpreg services promote SERVICE CLUSTER.",
+    readmit: "Run mpreg services readmit SERVICE CLUSTER.",
     revoke: "Run mpreg token revoke.",
     validate: "Run mpreg validate-config FILE.",
     tail: "Run mpreg logs --follow.",

@@ -95,7 +95,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
     services: {
       description: "List and inspect the services that clusters offer.",
-      changes: ["promote"],
+      changes: ["promote", "readmit"],
       load: async () => (await import("./commands/catalog/services.ts")).servicesCommand,
     },
     canary: {

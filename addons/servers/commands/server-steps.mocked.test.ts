@@ -20,6 +20,14 @@ test("a running server with the active cluster is replaced only after a promotio
   expect(progress).toHaveBeenLastCalledWith(expect.stringContaining("without a promotion"));
 });
 
+test("a former primary is not proposed for a promotion before its readmission", async () => {
+  const clusters = ["a", "b", "c"].map((cluster_id) => ({ cluster_id, healthy: true }));
+  const body = { services: [{ name: "web", clusters, active: { cluster_id: "a", former_primaries: ["b"] } }] };
+  vi.mocked(call).mockResolvedValue({ ok: true, body } as never);
+  await expect(refuseMovingActive(target, ["a"], true)).rejects.toThrow("mpreg services promote web c");
+  await expect(refuseMovingActive(target, ["a", "c"], true)).rejects.toThrow("mpreg services readmit web b");
+});
+
 test("the removal of a dead server warns if its record stays", async () => {
   const hosts = [{ host: "shop.example", addresses: [{ hub_id: "oslo", value: "192.0.2.3", stays: "paused" }] }];
   vi.mocked(callOk).mockResolvedValue({ hubs: [{ hub_id: "oslo", state: "failed" }], hosts } as never);

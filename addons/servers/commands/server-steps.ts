@@ -51,9 +51,15 @@ export async function refuseMovingActive(target: Target, moved: readonly string[
   for (const { name, active, clusters } of listed.ok ? listed.body.services : []) {
     if (!active?.cluster_id || !moved.includes(active.cluster_id)) continue;
     const risk = `${active.cluster_id} is the active cluster of ${name}, so the new machine would get its writes without a promotion`;
-    const standby = clusters.find(({ cluster_id, healthy }) => healthy && !moved.includes(cluster_id));
-    if (isRunning && standby)
-      throw new CommandError(`${risk}. First run mpreg services promote ${name} ${standby.cluster_id}`);
+    const others = clusters.flatMap(({ cluster_id, healthy }) =>
+      healthy && !moved.includes(cluster_id) ? cluster_id : [],
+    );
+    const standby = others.find((id) => !active.former_primaries?.includes(id));
+    if (isRunning && standby) throw new CommandError(`${risk}. First run mpreg services promote ${name} ${standby}`);
+    if (isRunning && others[0])
+      throw new CommandError(
+        `${risk}. First give the former primary ${others[0]} the current data, run mpreg services readmit ${name} ${others[0]}, and promote it`,
+      );
     progress(`warning: ${risk}. Start the application there only when it has the current data`);
   }
 }

@@ -6,7 +6,7 @@ import { FILES } from "./scripts.ts";
 test.each([
   ["lo", "logs lock"],
   ["help clu", "clusters"],
-  ["services ", "list show promote"],
+  ["services ", "list show promote readmit"],
   ["completion ", "bash zsh fish"],
   ["clusters --ta", "--tag"],
   ["clusters --state c", "critical"],

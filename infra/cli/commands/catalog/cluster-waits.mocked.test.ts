@@ -96,6 +96,11 @@ test("the timeout names the obstacle, and does not count drain_time", async () =
   expect(await timed(drainAndWait, { keeps_ms: 1 }, 1_000)).toEqual([0, 129]);
 });
 
+test("ACTIVE-13: a drain does not wait for a former primary to take over", async () => {
+  const active = { cluster_id: "a", automatic_failover: true, former_primaries: ["b"] };
+  await expect(timed(drainAndWait, { active })).rejects.toThrow("mpreg services readmit");
+});
+
 test.each(["stopped", "replaced"])("SITE-31: a drain sends no visitor to a %s version", async (b) => {
   await expect(timed(drainAndWait, { withheld: { b } })).rejects.toThrow(new RegExp(`${b}.*Nothing was changed`));
 });

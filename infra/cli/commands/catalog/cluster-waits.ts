@@ -108,6 +108,8 @@ function needFor(id: string, { sites, services }: SiteList): string | null {
       return `${name} has no healthy copy besides ${id}. Start another, or run mpreg maintenance on ${host}`;
     if (own.withheld !== "stopped" && others.every(({ withheld }) => withheld && withheld !== own.withheld))
       return `the visitors of ${id} would go to ${others[0].cluster_id}, whose version a canary has ${others[0].withheld}. Update that cluster first`;
+    if (active?.cluster_id === id && others.every(({ cluster_id }) => active.former_primaries?.includes(cluster_id)))
+      return `${id} is the active cluster of ${name}, and only former primaries could replace it. See mpreg services readmit`;
     if (active?.cluster_id === id && !active.automatic_failover && !active.change)
       return `${id} is the active cluster of ${name}. Choose another with mpreg services promote`;
   }

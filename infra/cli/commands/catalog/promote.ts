@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { APPLY_WITHIN_MS } from "../../../../client/timeouts.ts";
 import type { DurationMs } from "../../../../hub-core/base/types.ts";
 import type { ActiveService } from "../../../../hub-core/services/active/answers.ts";
+import { readmissionText } from "../../../../hub-core/services/active/text.ts";
 import { callOk, type Target } from "../../../base/api.ts";
 import { EXIT } from "../../../base/errors.ts";
 import { namespaceOption } from "../../namespace-option.ts";
@@ -27,7 +28,7 @@ export function promoteCommand(promote: Command): Command {
     .description("Make a cluster the active one of a single_active service, and wait until it gets the requests.")
     .argument("<service>", "name of the service")
     .argument("<cluster>", "id of the cluster")
-    .option("--force", "go ahead even if the cluster is not healthy")
+    .option("--force", "go ahead even if the cluster is not healthy. A former primary is still refused")
     .option("--skip-promotion", "leave out the webhook or command, because you have prepared the cluster by hand")
     .option("--no-wait", "return once the change has begun")
     .action(run);
@@ -48,7 +49,7 @@ async function run(name: string, cluster: string, options: PromoteOptions): Prom
   };
   const last = wait ? await followed(target, begun, show) : begun;
   if (wait && (last.change !== null || last.cluster_id !== cluster)) process.exitCode = EXIT.failed;
-  print(options.json, last, () => stateText(last, cluster));
+  print(options.json, last, () => [stateText(last, cluster), ...(last.change ? [] : readmissionText(last))].join("\n"));
 }
 
 /** Returns once the change has ended or failed. `show` gets each phase before that. */

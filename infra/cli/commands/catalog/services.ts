@@ -9,6 +9,7 @@ import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { activeParagraph, activeServices } from "../active-clusters.ts";
 import { lookUp } from "../look-up.ts";
 import { promoteCommand } from "./promote.ts";
+import { readmitCommand } from "./readmit.ts";
 
 type Usage = Pick<Service, "capacity" | "load">;
 type Service = ServicePage["services"][number];
@@ -45,6 +46,7 @@ export function servicesCommand(services: Command): Command {
     .argument("<service>", "name of the service")
     .action(show);
   promoteCommand(services.command("promote"));
+  readmitCommand(services.command("readmit"));
   return services;
 }
 

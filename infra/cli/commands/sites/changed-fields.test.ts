@@ -47,6 +47,18 @@ test("turning single_active on or off causes a warning, and declaring a new serv
   expect(warnings("change", "automatic_failover", null, "false")).toEqual([]);
 });
 
+test("only the removal of a promotion warns of former primaries", () => {
+  const warnings = (from: string | null, to: string | null): string[] =>
+    failoverWarnings({
+      action: "change",
+      kind: "service",
+      name: "web",
+      fields: [{ field: "promotion.type", from, to }],
+    });
+  expect(warnings("agent", null)).toEqual([expect.stringContaining("a former primary of web is a standby again")]);
+  expect([warnings(null, "agent"), warnings("agent", "webhook")]).toEqual([[], []]);
+});
+
 test("a place is printed with the city that it means", () => {
   expect(printed("add", ["place", null, "Aalborg"], ["coordinates.latitude", null, "57.05"])).toEqual([
     "place: Aalborg (Aalborg, DK)",

@@ -49,7 +49,12 @@ export function failoverWarnings({ action, kind, name, fields }: Change): string
     ];
   // A service enters or leaves the rule of one active cluster at once, without the wait of a change.
   const failover = action === "change" && kind === "service" && fields.find(({ field }) => field === "failover");
-  if (!failover) return [];
+  const losesPromotion =
+    action === "change" && fields.some(({ field, to }) => field === "promotion.type" && to === null);
+  if (!failover)
+    return losesPromotion
+      ? [`warning: without a promotion, a former primary of ${name} is a standby again, also if its data is outdated`]
+      : [];
   return [
     failover.to === "single_active"
       ? `warning: open WebSockets and streams of ${name} stay with their clusters, also in later changes. Restart the application on each cluster to close them`
