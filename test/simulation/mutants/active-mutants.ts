@@ -88,6 +88,14 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
     withinSeeds: 6,
   },
   {
+    name: "takes a former primary for a standby",
+    file: "hub-core/services/active/candidates.ts",
+    find: "isFormerPrimary: former.has(id)",
+    replace: "isFormerPrimary: false",
+    scenario: struck("none"),
+    withinSeeds: 4,
+  },
+  {
     name: "takes a failed promotion for a success",
     file: "hub-core/services/active/next-step.ts",
     find: "result?.error === null",

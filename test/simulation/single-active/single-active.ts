@@ -1,6 +1,7 @@
 /**
  * A service with `failover: single_active`, whose clusters fail, whose operator promotes at random, and whose promotion
- * is unreliable. Every request of its edges is checked against all earlier requests and promotions.
+ * is unreliable. Every request of its edges is checked against all earlier requests and promotions, and against the data
+ * that its cluster has.
  */
 
 import type { Plan } from "../../../hub-core/apply/plan.ts";
@@ -39,6 +40,12 @@ export class SingleActive {
   readonly #failing = new Set<ClusterId>();
   /** The cluster of each epoch whose promotion has succeeded. */
   readonly #promoted = new Map<number, ClusterId>();
+  /** The clusters that have been writable since the operator last made them replicas, so they follow no other. */
+  readonly #detached = new Set<ClusterId>();
+  /** The clusters that have missed a request, with the first of those requests. */
+  readonly #outdated = new Map<ClusterId, string>();
+  /** The cluster that got the latest request. */
+  #serving: ClusterId | null = null;
   /** The request or promotion with the highest epoch so far. */
   #latest = { epoch: 0, cluster: "", event: "" };
   /** Strikes while the leader waits for the leases to end. */
@@ -86,7 +93,8 @@ export class SingleActive {
     this.#edges.push(new Edge("edge-roaming", world, atHubs(world, this.#members, random), send));
     const changeEveryMs = 6 * (world.hubs[0]?.config.registry.adoptAfterMs ?? 0);
     this.#every(EDGE_FAULT_MS, () => random.pick(this.#edges)?.strike());
-    this.#every(changeEveryMs, () => this.#operate());
+    this.#every(changeEveryMs, () => this.#operate(random.pick(CLUSTERS) as ClusterId));
+    this.#every(changeEveryMs, () => this.#readmit(random.pick(CLUSTERS) as ClusterId));
     this.#every(changeEveryMs, () => {
       const id = random.pick(CLUSTERS) as ClusterId;
       this.#failing.add(id);
@@ -119,12 +127,38 @@ export class SingleActive {
       throw new Violation("promotion-comes-first", `${event}, which no promotion had prepared`);
     this.#world.marks.reach(epoch > 1 ? "single-active:request-after-change" : "single-active:request");
     this.#reach(epoch, cluster_id ?? "", event);
+    this.#write(cluster_id ?? "", event);
+  }
+
+  /** Every request counts as a write, which reaches the active cluster and its replicas. */
+  #write(cluster: ClusterId, event: string): void {
+    const missed = this.#outdated.get(cluster);
+    if (missed) throw new Violation("no-write-is-lost", `${event}, which has followed no primary since ${missed}`);
+    this.#serving = cluster;
+    this.#detached.add(cluster);
+    for (const other of this.#detached)
+      if (other !== cluster && !this.#outdated.has(other)) this.#outdated.set(other, event);
+  }
+
+  /** The operator makes a replica of a former primary, and readmits it. Only the first of those steps cannot fail. */
+  #readmit(clusterId: ClusterId, then?: () => void): void {
+    // A replica needs a primary that works.
+    if (clusterId === this.#serving || this.#serving !== this.#latest.cluster) return;
+    this.#detached.delete(clusterId);
+    this.#outdated.delete(clusterId);
+    const idempotencyKey = `readmit ${this.#world.elapsed}`;
+    this.#ask({ kind: "active-readmit", ...SERVICE, clusterId, idempotencyKey }, () => {
+      this.#world.marks.reach("single-active:readmit");
+      if (!this.#isResting) then?.();
+    });
   }
 
   /** Like a careful receiver, it refuses an epoch below the highest that it has seen. */
   #promote({ body, timeoutMs }: Post): { after: DurationMs; outcome: PostOutcome } {
     const { epoch, cluster_id } = (JSON.parse(body) as { data: { epoch: number; cluster_id: ClusterId } }).data;
     this.#reach(epoch, cluster_id, `the promotion of ${cluster_id} began in the epoch ${epoch}`);
+    // An attempt that fails or gets no answer may still have ended the replication.
+    if (epoch === this.#latest.epoch && cluster_id !== this.#serving) this.#detached.add(cluster_id);
     const luck = this.#isResting ? 1 : this.#random.float();
     if (luck < 0.1) return { after: timeoutMs, outcome: { kind: "timeout" } };
     const status = epoch < this.#latest.epoch ? 409 : luck < 0.2 ? 500 : 200;
@@ -142,12 +176,15 @@ export class SingleActive {
     this.#world.marks.reach("single-active:epoch");
   }
 
-  #operate(): void {
-    const clusterId = this.#random.pick(CLUSTERS) as ClusterId;
+  /** The operator relies on the hubs to refuse a former primary, and then readmits it and asks again. */
+  #operate(clusterId: ClusterId): void {
     const asked = { clusterId, force: false, skipPromotion: false, idempotencyKey: `promote ${this.#world.elapsed}` };
-    this.#ask({ kind: "active-promote", ...SERVICE, ...asked }, () => {
+    const begun = (): void => {
       this.#world.marks.reach("single-active:promote");
       if (!this.#isResting) this.#strikeInWait?.();
+    };
+    this.#ask({ kind: "active-promote", ...SERVICE, ...asked }, begun, (code) => {
+      if (code === "former_primary") this.#readmit(clusterId, () => this.#operate(clusterId));
     });
   }
 
@@ -172,13 +209,13 @@ export class SingleActive {
     return "the sites file is not applied";
   }
 
-  #ask(request: Request, succeeded: (value: unknown) => void): void {
+  #ask(request: Request, succeeded: (value: unknown) => void, refused?: (code: string) => void): void {
     const hub = this.#random.pick(this.#members) as SimHub;
     converse(
       this.#world,
       hub,
       () => request,
-      ({ reply }) => reply?.ok && succeeded(reply.value),
+      ({ reply }) => reply && (reply.ok ? succeeded(reply.value) : refused?.(reply.problem.code)),
     );
   }
 
