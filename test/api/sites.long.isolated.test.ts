@@ -174,6 +174,21 @@ test("ACTIVE-7: a restore into a new federation brings back the active cluster w
   expect(await send(fresh, "/api/active")).toMatchObject({ services: [restored] });
 });
 
+test("ACTIVE-15: a backup carries the former primaries and the readmissions into a new federation", async () => {
+  const options = { failover: "single_active", promotion: { type: "agent" } } as const;
+  await apply(edge, declaration([service("web", [a, b, cluster("c", "us-east", at(41, -87))], options)]));
+  for (const cluster_id of ["b", "c"]) {
+    await send(edge, "/api/services/web/promote", { cluster_id, skip_promotion: true }, "operator");
+    edge.catalog(15_000);
+  }
+  const readmitted = await send(edge, "/api/services/web/readmit", { cluster_id: "b" }, "operator");
+  const expected = { cluster_id: "c", standby: "b", former_primaries: ["a"] };
+  expect(readmitted).toMatchObject(expected);
+  const fresh = await startEdge(Date.now());
+  await send(fresh, "/admin/restore", await backup());
+  expect(await send(fresh, "/api/active")).toMatchObject({ services: [expected] });
+});
+
 test("SITE-11: a restore that would serve a standby writes nothing, and a new federation remembers removed standbys", async () => {
   await apply(edge, shop());
   const early = await backup();

@@ -73,6 +73,8 @@ try {
 
 /** Runs `fault` under writes, until the standby has got them for a moment. */
 async function change(fault: (active: string, standby: string) => Promise<unknown>): Promise<Write[]> {
+  for (const id of (await activeOf(planet)).former_primaries ?? [])
+    await planet.mpregJson("services", "readmit", "orders", id);
   const standby = await until("there is a standby", PATIENCE_MS, async () => (await activeOf(planet)).standby);
   const { cluster_id } = await activeOf(planet);
   return duringWrites(entrancesOf(planet), EVERY_MS, async () => {

@@ -215,6 +215,7 @@ test("calls that manage sites use a binding's only namespace, unless they name a
     (of) => client.pauseDns(of),
     (of) => client.resumeDns(of),
     (of) => client.promote("none", "none", of),
+    (of) => client.readmit("none", "none", of),
     (of) => client.startCanary("none", { ...of, version: "2" }),
     (of) => client.stopCanary("none", of),
     (of) => client.clearCanary("none", of.namespace),

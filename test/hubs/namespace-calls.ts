@@ -127,6 +127,7 @@ export function writes(team: Team, by: string): Call[] {
     call("switchSiteMaintenance", {}, { host, on: false }),
     call("pauseDns", {}, { namespace: by, host }),
     call("promoteCluster", { name: "db" }, { namespace: by, cluster_id: id }),
+    call("readmitCluster", { name: "db" }, { namespace: by, cluster_id: id }),
     call("startCanary", { service: "checkout" }, { namespace: by, version: "9.0.0" }),
     call("testNotifications", {}, { namespace }),
     call("endIncident", { id: ids.incident }),

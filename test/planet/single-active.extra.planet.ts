@@ -117,6 +117,27 @@ test("a planned change under load fails no write, closes streams, and wakes Cons
   expect(await watched).toEqual([]);
 });
 
+test("the former primary is shown, and cannot be promoted until it is readmitted", async () => {
+  const command = `mpreg services readmit orders ${DUBLIN}`;
+  const printed = async (...words: string[]): Promise<string> => {
+    const { stdout, stderr } = await planet.mpreg(...words);
+    return `${stdout} ${stderr}`.replace(/\s+/g, " ");
+  };
+  for (const words of [["services"], ["sites"], ["services", "promote", "orders", ASHBURN]])
+    expect(await printed(...words)).toContain(command);
+  const refusal = await printed("services", "promote", "orders", DUBLIN, "--force");
+  expect(refusal).toMatch(new RegExp(`nothing was changed.*${command}`));
+  const asViewer = { method: "POST", role: "viewer", body: { cluster_id: DUBLIN } } as const;
+  expect((await planet.call("us-east", "/api/services/orders/readmit", asViewer)).status).toBe(403);
+  expect(await activeOf(planet)).toMatchObject({ cluster_id: ASHBURN, standby: null, former_primaries: [DUBLIN] });
+  for (const _ of ["once", "again"])
+    expect(await printed("services", "readmit", "orders", DUBLIN)).toContain(`The standby is ${DUBLIN}.`);
+  expect(await printed("services", "readmit", "orders", ASHBURN)).toContain(
+    "is the active cluster of orders, so nothing",
+  );
+  expect(await printed("audit", "--action", "service.readmit")).toContain(`default/orders → ${DUBLIN}`);
+});
+
 test("after a crash, traffic moves only when the promotion has succeeded, and a failed one shows its output", async () => {
   await writeFile(inState("obstacle"), "the standby is 3 GB behind\n");
   ashburn.crash();
@@ -133,6 +154,7 @@ test("after a crash, traffic moves only when the promotion has succeeded, and a 
 });
 
 test("a region that is cut off stops using its own cluster before the other one gets a request", async () => {
+  await planet.mpregJson("services", "readmit", "orders", ASHBURN);
   await until("Ashburn is the standby", PATIENCE_MS, async () => (await activeOf(planet)).standby === ASHBURN);
   await duringWrites(entrances, EVERY_MS, async () => {
     await setCut(planet, "eu-west", true);
@@ -163,6 +185,7 @@ test("WebSockets through a tunnel are closed at both ends before the next cluste
     return { code, history: history() };
   });
   const before = history();
+  await planet.mpregJson("services", "readmit", "orders", DUBLIN);
   await until("Dublin is the standby", PATIENCE_MS, async () => (await activeOf(planet)).standby === DUBLIN);
   await duringWrites(entrances, EVERY_MS, async () => {
     await planet.mpregJson("services", "promote", "orders", DUBLIN);

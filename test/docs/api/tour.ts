@@ -204,6 +204,7 @@ async function activeClusters(api: Recorder): Promise<void> {
   await api.call("reportPromotion", { name: "db" }, { ...result, epoch: 1, attempt: 0 });
   while ((await current()).change?.phase !== "promoting") await sleep(250);
   await api.call("reportPromotion", { name: "db" }, result);
+  await api.call("readmitCluster", { name: "db" }, { namespace, cluster_id: "db-london" });
   await current();
 }
 

@@ -256,6 +256,7 @@ export const ROWS: readonly Row[] = [
   twice("sites", (mpreg) => mpreg.sites(), { sites: [] }),
   twice("siteVersions", (mpreg) => mpreg.siteVersions(), { versions: [] }),
   twice("activeServices", (mpreg) => mpreg.activeServices(), { services: [] }),
+  twice("readmit", (mpreg) => mpreg.readmit("checkout", "dublin"), /service_unknown/),
   twice("promote", (mpreg) => mpreg.promote("checkout", "dublin"), /service_unknown/),
   twice("reportPromotion", (mpreg) => mpreg.reportPromotion("checkout", {} as never), /400/),
   twice("notifications", (mpreg) => mpreg.notifications(), { receivers: [] }),
