@@ -94,7 +94,7 @@ export async function deployedFleet(topology: string, stateDir: string, given: s
   const deployed = await deployedNow(federation, { previous, token: () => token });
   const losses = lossesOf(federation, deployed);
   if (losses.length > 0) throw lossRefusal(losses, deployed);
-  for (const change of changedDefaults(federation, deployed.versions)) progress(`warning: ${change}`);
+  for (const change of changedDefaults(federation, deployed)) progress(`warning: ${change}`);
   const regions = federation.regions.map(({ id, url }) => {
     const tiers = byTier(federation.hubs.filter(({ region }) => region === id));
     return { id, url: url ?? "", hubs: hubsOf(federation, id), token: () => token, tiers };

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import type { ActiveService } from "../../hub-core/services/active/answers.ts";
 import { changedDefaults } from "./changed-defaults.ts";
 import { deployable } from "./deployable.ts";
 
@@ -19,5 +20,12 @@ test.each([
   [`authentication: { ${KEYS}, audience: shop }, ${CLOSED}`, ["0.6.0"], []],
 ])("an update with security { %s } from %j names %j", (security, running, keys) => {
   const { federation } = deployable(`${FEDERATION}\nsecurity: { ${security} }`, "my.yaml");
-  expect(changedDefaults(federation, running)).toEqual(keys.map((key) => expect.stringContaining(key)));
+  expect(changedDefaults(federation, { versions: running })).toEqual(keys.map((key) => expect.stringContaining(key)));
+});
+
+test("an update names the readmission only if a running service has a promotion", () => {
+  const { federation } = deployable(`${FEDERATION}\nsecurity: { ${CLOSED} }`, "my.yaml");
+  const named = (promotion: object | null) =>
+    changedDefaults(federation, { versions: ["0.6.0"], active: [{ promotion } as ActiveService] });
+  expect([named({ type: "agent" }), named(null)]).toEqual([[expect.stringContaining("readmit")], []]);
 });

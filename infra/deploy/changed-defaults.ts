@@ -1,10 +1,13 @@
 /** Names the new defaults that an update brings to one federation, because its callers may have relied on the old ones. */
 import type { Federation } from "../../hub-core/base/config/index.ts";
+import type { Deployed } from "./changed-deployment.ts";
+
+type Running = Pick<Deployed, "versions" | "active">;
 
 interface ChangedDefault {
   /** The first version with the new default. */
   readonly since: string;
-  readonly affects: (settings: Federation["settings"]) => boolean;
+  readonly affects: (settings: Federation["settings"], running: Running) => boolean;
   readonly change: string;
 }
 
@@ -21,13 +24,19 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
     change:
       "a token that names another audience than mpreg is refused. If your issuer has another name for this federation, set security.authentication.audience",
   },
+  {
+    since: "0.7.0",
+    affects: (_, { active = [] }) => active.some(({ promotion }) => promotion !== null),
+    change:
+      "a single_active service with a promotion fails over to no former primary. After the update, run mpreg services, and readmit each listed cluster that replicates",
+  },
 ];
 
-/** `running` has the versions that the deployed regions report. */
-export function changedDefaults({ settings }: Federation, running: readonly string[] = []): string[] {
+export function changedDefaults({ settings }: Federation, running: Running): string[] {
+  const { versions = [] } = running;
   const isNew = (since: string): boolean =>
-    running.some((each) => each.localeCompare(since, "en", { numeric: true }) < 0);
-  return CHANGED_DEFAULTS.filter(({ since, affects }) => isNew(since) && affects(settings)).map(
+    versions.some((each) => each.localeCompare(since, "en", { numeric: true }) < 0);
+  return CHANGED_DEFAULTS.filter(({ since, affects }) => isNew(since) && affects(settings, running)).map(
     ({ since, change }) => `from ${since} on, ${change}`,
   );
 }

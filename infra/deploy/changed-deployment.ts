@@ -7,6 +7,7 @@ import { join } from "node:path";
 import type { Health, ListedHub, RegistryStatus } from "../../client/answers.ts";
 import { fetchAsMpreg } from "../../client/user-agent.ts";
 import { type Federation, withoutPlaceholders } from "../../hub-core/base/config/index.ts";
+import type { ActiveList, ActiveService } from "../../hub-core/services/active/answers.ts";
 import { counted } from "../base/plural.ts";
 import type { RegionAddress } from "../base/rollout/region-health.ts";
 import { UnusablePath, writeJson } from "../base/runtime/files.ts";
@@ -23,6 +24,8 @@ export interface Deployed {
   readonly jurisdictions?: ReadonlyMap<string, string | null>;
   /** The software versions that the running regions report. */
   readonly versions?: readonly string[];
+  /** The running `single_active` services. */
+  readonly active?: readonly ActiveService[];
 }
 
 interface Asking extends Pick<Deployed, "previous">, Pick<RegionAddress, "token"> {
@@ -69,7 +72,7 @@ export async function lossesOfRewrite(
   return losses;
 }
 
-/** Asks the running federation for its hubs, their jurisdictions and their versions. */
+/** Asks the running federation for its hubs, their jurisdictions and versions, and its active clusters. */
 export async function deployedNow(
   federation: Federation,
   { previous: recorded, token, undeployed = [] }: Asking,
@@ -80,6 +83,7 @@ export async function deployedNow(
     );
   const reported = federation.regions.map(async ({ id, url }) => ({
     id,
+    url,
     ...(url && !undeployed.includes(id) && (await reportAt(url, token))),
   }));
   // A region that was taken out of the file is asked last, because it may not know that it was removed.
@@ -87,11 +91,13 @@ export async function deployedNow(
   const listed = (await ask(federation.regions)) ?? (recorded && (await ask(withoutPlaceholders(recorded).regions)));
   const hubs = recorded?.hubs.filter(({ region }) => !undeployed.includes(region)) ?? [];
   const reports = await Promise.all(reported);
+  const running = reports.find(({ version }) => version !== undefined);
   return {
     previous: recorded && hubs.length > 0 ? { ...recorded, hubs } : null,
     listed,
     jurisdictions: new Map(reports.map(({ id, jurisdiction = null }) => [id, jurisdiction])),
     versions: reports.flatMap(({ version }) => version ?? []),
+    active: running?.url ? await activeAt(running.url, token).catch(() => []) : [],
   };
 }
 
@@ -116,6 +122,11 @@ async function reportAt(
   const response = await get(`${url}/health`, token).catch(() => null);
   const health = (await response?.json().catch(() => null)) as Partial<Health> | null | undefined;
   return { jurisdiction: response?.headers.get("x-mpreg-jurisdiction") ?? null, version: health?.version };
+}
+
+async function activeAt(url: string, token: RegionAddress["token"]): Promise<readonly ActiveService[]> {
+  const { services = [] } = (await (await get(`${url}/api/active`, token)).json()) as Partial<ActiveList>;
+  return services;
 }
 
 async function listedAt(url: string, token: RegionAddress["token"]): Promise<readonly DeployedHub[]> {

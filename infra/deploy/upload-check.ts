@@ -103,7 +103,7 @@ async function dataRefusal(deployable: Deployable, upload: Upload): Promise<stri
   if (losses.length > 0 && !/^(1|true|yes)$/i.test(env.MPREG_LEAVE_BEHIND ?? ""))
     return `This upload would leave data behind:\n${lossAdvice(losses, deployed, REMEDIES)}`;
   for (const loss of losses) warn(`left behind: ${loss}`);
-  for (const change of changedDefaults(federation, deployed.versions)) warn(`warning: ${change}`);
+  for (const change of changedDefaults(federation, deployed)) warn(`warning: ${change}`);
   if (deployed.listed === null && deployed.previous === null && undeployed.length < federation.regions.length)
     warn(`warning: ${UNNOTICED} ${REMEDIES.toAsk}`);
   return null;

@@ -122,13 +122,16 @@ const update = (platform: PlatformState, ...options: string[]) =>
 test.each([
   ["deploy", (platform: PlatformState) => deploy(platform, KEYS, "--yes")],
   ["rolling-update", update],
-])("%s names the paths that close, but only while the regions have them open", async (_, command) => {
-  const closing = /from 0.7.0 on, \/api\/route, DNS look-ups and \/proxy need a token/;
-  const { code, told } = await command({ regions: ALL_OLD, version: "0.6.0" });
-  expect(code).toBe(0);
-  expect(told.slice(0, told.indexOf("small: "))).toMatch(closing);
-  expect((await command({ regions: ALL_OLD, version: "0.7.0" })).told).not.toMatch(closing);
-});
+])(
+  "%s names the new defaults before its first upload, but only while the regions have the old ones",
+  async (_, command) => {
+    const closing = /from 0.7.0 on, \/api\/route, DNS look-ups and \/proxy need a token.*readmit/s;
+    const { code, told } = await command({ regions: ALL_OLD, version: "0.6.0" });
+    expect(code).toBe(0);
+    expect(told.slice(0, told.indexOf("small: "))).toMatch(closing);
+    expect((await command({ regions: ALL_OLD, version: "0.7.0" })).told).not.toMatch(closing);
+  },
+);
 
 test("a rolling update deploys region after region, drained meanwhile, the one with the global hub last", async () => {
   const { code, told, calls } = await update({ regions: ALL_OLD });

@@ -61,6 +61,8 @@ function answerOf({ region, hub, path, there, isIll }: Asked): object {
     }
     case "/api/status":
       return { consensus: { global: { survives: { regions_at_risk: [] } } } };
+    case "/api/active":
+      return { services: [{ namespace: "shop", service: "orders", promotion: { type: "agent" } }] };
     case "/api/services":
       return { services: [] };
     case "/api/registry/status":

@@ -6,4 +6,4 @@ hubs:
   - { id: regional-eu, region: eu, hub_tier: regional, parent_hub: global-hub }
   - { id: local-eu, region: eu, hub_tier: local, parent_hub: regional-eu }
 proxy: { private_endpoints: true, protect_visits: true, retry_budget: 1 }
-security: { authorization: { highest_binding_role: viewer } }
+security: { authorization: { highest_binding_role: viewer, open: [/health, /proxy] } }

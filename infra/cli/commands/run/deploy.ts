@@ -576,7 +576,7 @@ async function refuseLosses(
   const losses = lossesOf(federation, deployed);
   if (losses.length > 0 && !leaveBehind) throw lossRefusal(losses, deployed);
   for (const loss of losses) progress(`left behind: ${loss}`);
-  for (const change of changedDefaults(federation, deployed.versions)) progress(`warning: ${change}`);
+  for (const change of changedDefaults(federation, deployed)) progress(`warning: ${change}`);
   if (deployed.listed === null && deployed.previous === null && undeployed.length < steps.length)
     progress(`warning: ${UNNOTICED} ${TO_ASK}`);
 }
