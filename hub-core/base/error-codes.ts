@@ -133,6 +133,12 @@ export const ERROR_CODES = {
     cause: "The service has no canary in this namespace.",
     remedy: "`mpreg canary status` lists the canaries. Check the namespace.",
   },
+  cannot_readmit: {
+    status: [409],
+    retry: "futile",
+    cause: "The cluster that should be readmitted is active, or the active cluster is being changed.",
+    remedy: "Readmit a former primary once `mpreg services` shows another cluster as active.",
+  },
   capacity_exhausted: {
     status: [507],
     retry: "futile",
@@ -671,12 +677,6 @@ export const ERROR_CODES = {
     remedy: "Restore into an empty federation, or overwrite this one with `--replace everything`.",
     api: "Send `replace=everything`.",
     see: "operation/BACKUPS.md#a-federation-that-is-not-empty",
-  },
-  not_former_primary: {
-    status: [409],
-    retry: "futile",
-    cause: "The cluster that should be readmitted is active, is being promoted, or is already a standby.",
-    remedy: "`mpreg services` names the clusters that wait for their readmission.",
   },
   not_found: {
     status: [404],

@@ -132,9 +132,7 @@ test("the former primary is shown, and cannot be promoted until it is readmitted
   expect(await activeOf(planet)).toMatchObject({ cluster_id: ASHBURN, standby: null, former_primaries: [DUBLIN] });
   for (const _ of ["once", "again"])
     expect(await printed("services", "readmit", "orders", DUBLIN)).toContain(`The standby is ${DUBLIN}.`);
-  expect(await printed("services", "readmit", "orders", ASHBURN)).toContain(
-    "is the active cluster of orders, so nothing",
-  );
+  expect(await printed("services", "readmit", "orders", ASHBURN)).toContain("it is the active cluster of orders");
   expect(await printed("audit", "--action", "service.readmit")).toContain(`default/orders → ${DUBLIN}`);
 });
 

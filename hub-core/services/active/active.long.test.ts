@@ -677,25 +677,50 @@ test("ACTIVE-14: the old cluster can return until another has served, and each r
   start(ALONE, PROMOTED);
   hookStatus = 500;
   switchTo("b");
-  expect(readmit("b")).toMatchObject({ problem: { code: "not_former_primary" } });
+  expect(readmit("b")).toMatchObject({ problem: { code: "cannot_readmit" } });
   switchTo("c");
   expect(promote("b")).toMatchObject(REFUSED);
   switchTo("a", { skipPromotion: true });
   expect(state()).toMatchObject({ cluster_id: "a", standby: null, former_primaries: ["b", "c"] });
 });
 
-test("ACTIVE-14: a readmission can be repeated, is refused for other clusters, and announces nothing", () => {
+test("ACTIVE-14: a readmission can be repeated, is refused for the active cluster, and announces nothing", () => {
   start(ALONE, PROMOTED);
   switchTo("b");
   expect(readmit("x")).toMatchObject({ problem: { code: "cluster_unknown" } });
   expect(readmit("a", { service: "bd" })).toMatchObject({ problem: { code: "service_unknown" } });
-  for (const id of ["b", "c"]) expect(readmit(id)).toMatchObject({ problem: { code: "not_former_primary" } });
+  expect(readmit("b")).toMatchObject({ problem: { code: "cannot_readmit" } });
+  expect(answerOf(readmit("c"))).toMatchObject({ standby: "c", former_primaries: ["a"] });
   const [announced, first] = [messages().length, answerOf(readmit("a", { idempotencyKey: "first" }))];
   expect(answerOf(readmit("a"))).toEqual(first);
   expect([order(watch(6_000)), messages().length]).toEqual([["b@2"], announced]);
   switchTo("a");
   switchTo("c");
   expect(answerOf(readmit("a", { idempotencyKey: "first" })).former_primaries).toEqual(["a", "b"]);
+});
+
+test("ACTIVE-14: during a change, a readmission is accepted only if the change is stuck, and not for the last active cluster", () => {
+  const early = { problem: { code: "cannot_readmit", detail: expect.stringContaining("c is not the primary yet") } };
+  start(ALONE, PROMOTED);
+  switchTo("b");
+  hookStatus = 500;
+  answerOf(promote("c"));
+  expect(readmit("a")).toMatchObject(early);
+  world.run(6_000);
+  expect(readmit("b")).toMatchObject(early);
+  answerOf(readmit("a"));
+  hookStatus = 200;
+  world.run(60_000);
+  expect(state()).toMatchObject({ cluster_id: "c", standby: "a", former_primaries: ["b"] });
+});
+
+test("ACTIVE-14: the cluster that a restore has replaced cannot return, also after the promotion was requested again", () => {
+  start(ALONE, PROMOTED);
+  hookStatus = 500;
+  restoreFrom({ cluster_id: null, epoch: 5, change: { to: "b" } });
+  expect(promote("a")).toMatchObject(REFUSED);
+  switchTo("b", { force: true });
+  expect(promote("a")).toMatchObject(REFUSED);
 });
 
 test("ACTIVE-15: former primaries outlast renames, rollbacks, and the removal of their entry or of any option", () => {
@@ -757,7 +782,7 @@ test("ACTIVE-15: a new federation that keeps its own active cluster learns the p
 test.each<[Partial<SavedDecision>, string[]]>([
   [{ cluster_id: "a", epoch: 1 }, []],
   [{ cluster_id: "b", epoch: 2, previous: "c" }, ["a", "c"]],
-  [{ cluster_id: "a", epoch: 2, previous: "b" }, ["b"]],
+  [{ cluster_id: "a", epoch: 2, previous: "renamed" }, ["b", "c", "renamed"]],
   [{ cluster_id: "a", epoch: 3, previous: "b" }, ["b", "c"]],
 ])("ACTIVE-15: a backup without a history, %j, has the former primaries %j", (saved, former_primaries) => {
   start(ALONE, PROMOTED);
@@ -767,10 +792,8 @@ test.each<[Partial<SavedDecision>, string[]]>([
 test("ACTIVE-15: changes that the history has missed leave no former primary as a standby", () => {
   start(ALONE, PROMOTED);
   overwrite({ cluster_id: "b", previous: "a", epoch: 2, history: undefined });
-  expect(state()).toMatchObject({ standby: "c", former_primaries: ["a"] });
-  answerOf(readmit("a"));
-  overwrite({ cluster_id: "c", previous: "b", epoch: 3 });
-  expect(state()).toMatchObject({ standby: "a", former_primaries: ["b"] });
+  expect(state()).toMatchObject({ standby: null, former_primaries: ["a", "c"] });
+  expect(answerOf(readmit("a"))).toMatchObject({ standby: "a", former_primaries: ["c"] });
   overwrite({ cluster_id: "b", previous: "c", epoch: 6 });
   expect([state().former_primaries, afterFailure()]).toEqual([["a", "c"], "b"]);
   answerOf(readmit("c"));

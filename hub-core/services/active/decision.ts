@@ -105,6 +105,8 @@ export function begun(decision: Decision, wanted: Wanted, now: Millis): Changing
     ...decision,
     change,
     history: historyOf(decision),
+    // The cluster that a restore has replaced never had the data, so it is no cluster to return to.
+    previous: decision.cluster_id === null && decision.restored_from !== undefined ? null : decision.previous,
     refusal: undefined,
     restored_from: undefined,
     stuck_in: decision.cluster_id === null ? decision.stuck_in : null,

@@ -25,12 +25,12 @@ test("ACTIVE-15: the history is bounded, and a primary that it has dropped stays
 
 test.each<[string, Partial<Designation>, string[]]>([
   ["nothing", {}, ["a"]],
-  ["a failover", { cluster_id: "c", previous: "b", epoch: 3 }, ["a", "b"]],
-  ["a failback", { cluster_id: "a", previous: "b", epoch: 3 }, ["b"]],
+  ["a failover", { cluster_id: "c", previous: "b", epoch: 3 }, ["a", "b", "d"]],
+  ["a failback", { cluster_id: "a", previous: "b", epoch: 3 }, ["b", "c", "d"]],
   [
     "the start of a promotion",
     { cluster_id: null, previous: "b", epoch: 3, change: { to: "c", attempt: 1 } },
-    ["a", "b"],
+    ["a", "b", "d"],
   ],
   [
     "a replaced promotion",

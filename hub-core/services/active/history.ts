@@ -35,20 +35,18 @@ export interface Designation {
 const NO_HISTORY: PrimaryHistory = { epoch: 1, primaries: [], readmitted: [], is_complete: true };
 
 /**
- * Returns the history up to the present epoch. A decision may have changed without its history. `previous` accounts for
- * one such change. After more than one, any cluster may have been the primary.
+ * Returns the history up to the present epoch. If a decision has changed without its history, any cluster may have been
+ * the primary. `previous` does not close that gap, because its cluster may have another id by now.
  */
 export function historyOf({ cluster_id, epoch, previous, change, history }: Designation): PrimaryHistory {
   const known = history ?? NO_HISTORY;
   if (epoch === 0 || (cluster_id === null && change === null)) return { ...known, epoch };
-  // It is null after an operator has replaced a promotion, until the next one begins.
+  // There is no primary after an operator has replaced a promotion, until the next one begins.
   const primary = cluster_id ?? (change?.attempt ? change.to : null);
-  // A history that lacks a cluster of its own epoch has missed a rename.
-  const accountsFor = (id: ClusterId): boolean => history === undefined || history.primaries.includes(id);
-  if (history?.epoch === epoch && (primary === null || accountsFor(primary))) return history;
-  const isFirst = history === undefined && epoch === 1;
-  const isNext = epoch === known.epoch + 1 && !!previous && accountsFor(previous);
-  const base = primary !== null && (isFirst || isNext) ? known : { ...known, readmitted: [], is_complete: false };
+  // A history that lacks the primary of its own epoch has missed a rename.
+  if (history?.epoch === epoch && (primary === null || history.primaries.includes(primary))) return history;
+  const isFirst = history === undefined && epoch === 1 && primary !== null;
+  const base = isFirst ? known : { ...known, readmitted: [], is_complete: false };
   return withPrimaries(base, [previous, primary], epoch);
 }
 

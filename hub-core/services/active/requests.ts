@@ -209,16 +209,22 @@ function readmitted(
   { service, clusterId: id, idempotencyKey }: Readmit,
 ): Reply<Decision> {
   if (idempotencyKey === present.readmit_request) return answered(present);
+  const { cluster_id: activeId, previous, change } = present;
+  const notYet = (reason: string): Reply<never> =>
+    refused(409, "cannot_readmit", `${id} was not readmitted, because ${reason}.`, { cluster_id: id });
+  if (id === activeId) return notYet(`it is the active cluster of ${service}`);
+  if (activeId === null && id === change?.to) return notYet(`it is being promoted for ${service}`);
   const history = historyOf(present);
   const clusters = active.candidatesOf(governed).map((candidate) => candidate.id);
-  const isFormer = formerPrimariesOf(present, clusters).includes(id);
-  if (isFormer) return answered({ ...present, history: withReadmitted(history, id), readmit_request: idempotencyKey });
-  if (history.readmitted.includes(id)) return answered(present);
-  const isCurrent = id === (present.cluster_id ?? present.change?.to);
-  if (!isCurrent && !clusters.includes(id)) return unknownCluster(service, id, clusters);
-  const current = present.cluster_id === null ? "is being promoted for" : "is the active cluster of";
-  const detail = `${id} ${isCurrent ? current : "is already a standby of"} ${service}, so nothing was changed. Only a former primary can be readmitted.`;
-  return refused(409, "not_former_primary", detail, { cluster_id: id });
+  // This also works while the service has no promotion, so that an operator can prepare for one.
+  if (!formerPrimariesOf(present, clusters).includes(id))
+    return clusters.includes(id) || history.readmitted.includes(id)
+      ? answered(present)
+      : unknownCluster(service, id, clusters);
+  // A write would restart a change. Only a change that is stuck may need another target, and the last active cluster can be that anyway.
+  if (change && (change.error === null || (activeId === null && id === previous)))
+    return notYet(`${change.to} is not the primary yet. Repeat the command when it is active`);
+  return answered({ ...present, history: withReadmitted(history, id), readmit_request: idempotencyKey });
 }
 
 function unknownCluster(service: string, id: ClusterId, clusters: readonly ClusterId[]): Reply<never> {

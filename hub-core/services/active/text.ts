@@ -15,7 +15,8 @@ export function activeText(active: ActiveService): string {
   if (change?.error) return `${state} The promotion of ${change.to} has failed, and is repeated: ${change.error}`;
   if (change) return `${state} ${change.to} is taking over: ${change.reason}`;
   if (cluster_id === null) return [state, ...readmissionText(active)].join(" ");
-  const next = standby === null ? "No standby is healthy." : `The standby is ${standby}.`;
+  const none = active.former_primaries?.length ? "No cluster can take over." : "No standby is healthy.";
+  const next = standby === null ? none : `The standby is ${standby}.`;
   return [state, next, ...(automatic_failover ? [] : ["Automatic failover is off."]), ...readmissionText(active)].join(
     " ",
   );

@@ -110,7 +110,7 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
     const remedy = hasVanished ? " If the service was retired on purpose, end this incident." : "";
     const details = faults.flatMap(({ end, seen }) => (end ? [] : seen.map(({ detail }) => detail)));
     const reasons = details.filter((detail) => detail.startsWith(NO_FAILOVER)).slice(0, MOST_NAMED);
-    const outage = `Visitors of ${listed(current("service"))} get errors${untilFallback(current("service"), services)}, because no healthy cluster is left to serve them.${remedy}`;
+    const outage = `Visitors of ${listed(current("service"))} get errors${untilFallback(current("service"), services)}, because no ${reasons.length > 0 ? "cluster with the current data" : "healthy cluster"} is left to serve them.${remedy}`;
     return [outage, ...reasons].join(" ");
   }
   const stranded = services.filter(({ remaining }) => remaining.every(isFallback));

@@ -225,7 +225,6 @@ export class Operator {
     const declared = this.#random.pick(clusters);
     const clusterId = declared?.id ?? (this.#random.pick(SERVERS.queue) as Server);
     this.#decisions.wanted.set(declared ? serverOf(declared) : clusterId, this.#world.clock.now);
-    // The hubs refuse this unless the cluster is a former primary.
     const idempotencyKey = `readmit ${this.#number}`;
     yield* this.#commands.ask({ kind: "active-readmit", namespace: NAMESPACE, service, clusterId, idempotencyKey });
     const asked = { clusterId, force: false, skipPromotion: false, idempotencyKey: `promote ${this.#number}` };

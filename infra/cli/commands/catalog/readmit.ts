@@ -25,5 +25,5 @@ async function run(name: string, cluster: string, options: ReadmitOptions): Prom
   const service = await callOk(target, ({ api }) => api.services[":name"].readmit.$post(asked), {
     timeoutMs: APPLY_WITHIN_MS,
   });
-  print(options.json, service, () => `${cluster} is readmitted as a standby of ${name}\n${activeText(service)}`);
+  print(options.json, service, () => `${cluster} is a standby of ${name}\n${activeText(service)}`);
 }
