@@ -5,6 +5,7 @@
 import { connect } from "cloudflare:sockets";
 import type { Env } from "../durable-objects/deployment/index.ts";
 import type { FederationRegion, SecurityConfig } from "../hub-core/base/config/index.ts";
+import type { OutgoingCalls } from "../hub-core/base/network/outgoing-calls.ts";
 import worker, { Api as DeployedApi, HubObject as DeployedHub } from "./index.ts";
 
 export * from "./index.ts";
@@ -24,6 +25,13 @@ let model: Model = {
 /** The module that the build command writes calls this with the region to which the user's Worker is bound. */
 export function imitate(region: Model): void {
   model = region;
+}
+
+let outgoingCalls: OutgoingCalls = "loopback";
+
+/** The same module calls this, because a Worker cannot read the variables of the shell that has started wrangler. */
+export function allowCalls(calls: OutgoingCalls): void {
+  outgoingCalls = calls;
 }
 
 /**
@@ -48,6 +56,7 @@ function defaults({ id, coordinates, role, protectsVisits }: Model): Partial<Env
     CLUSTERS,
     MPREG_FEDERATION: JSON.stringify(federation),
     MPREG_REGION: id,
+    MPREG_OUTGOING_CALLS: outgoingCalls,
     MPREG_LOG_LEVEL: "warn",
     MPREG_PEER_KEY: "a public key for development on one machine",
   };

@@ -11,6 +11,7 @@ import {
   isLoopback,
 } from "../../hub-core/base/config/index.ts";
 import { leanHubsOf } from "../../hub-core/base/config/lean-hubs.ts";
+import { type OutgoingCalls, outgoingCallsOf } from "../../hub-core/base/network/outgoing-calls.ts";
 import type { HubId, RegionId } from "../../hub-core/base/types.ts";
 import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { DeploymentError, type Env, jsonVariable } from "./env.ts";
@@ -27,6 +28,7 @@ export interface Deployment {
   readonly avoidsOpenCalls: boolean;
   /** Base URL of each region's edge. For a region without an entry, its hubs' advertised addresses are used. */
   readonly regionUrls: ReadonlyMap<RegionId, string>;
+  readonly outgoingCalls: OutgoingCalls;
   /** Highest wire protocol version that the hubs of this deployment use. */
   readonly protocolVersion: number;
   /** Returns null if the hub is not in the federation file. */
@@ -56,6 +58,7 @@ export function readDeployment(env: Env): Deployment {
     lean: new Set(only === null ? hosted.flatMap((id) => leanHubsOf(federation, id)) : []),
     avoidsOpenCalls: !env.MPREG_SELF_HOSTED && federation.settings.network.restMs > 0,
     regionUrls,
+    outgoingCalls: outgoingCallsOf(env.MPREG_OUTGOING_CALLS, "all"),
     protocolVersion: protocolVersionOf(env),
     hubConfig: (id) => {
       const config = hubConfigOf(federation, id, (regionId) => regionUrls.get(regionId) ?? "");

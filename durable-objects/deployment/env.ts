@@ -46,6 +46,8 @@ export interface Env extends SharedEnv {
   readonly MPREG_TUNNEL_URL?: string;
   /** Replaces the address of Cloudflare's API for the DNS provider, as it does for wrangler. */
   readonly CLOUDFLARE_API_BASE_URL?: string;
+  /** Which promotions, receivers and DNS providers hubs may call. Local federations set it. */
+  readonly MPREG_OUTGOING_CALLS?: string;
   /** Caps the hubs' wire protocol version during a rolling update. */
   readonly MPREG_PROTOCOL_VERSION?: string;
   /** Build id reported by `GET /health`. A rollout waits until the new id appears there. */

@@ -1,10 +1,12 @@
 /** Sends one notification over SMTP. */
+
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { connect as connectTls } from "node:tls";
 import MimeNode from "nodemailer/lib/mime-node";
 import SMTPConnection from "nodemailer/lib/smtp-connection";
+import { mayCall } from "../../hub-core/base/network/outgoing-calls.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import { type MailServer, mailServerOf } from "../../hub-core/services/declaration/mail-server.ts";
 import { mailboxOf } from "../../hub-core/services/declaration/mailbox.ts";
@@ -44,6 +46,7 @@ export async function sendMail(
 ): Promise<PostOutcome> {
   const { mail } = post;
   const server = mailServerOf(post.url);
+  if (server && !mayCall(server.host, reach.calls)) return { kind: "withheld" };
   // Unlike `fetch`, a socket may name a bare address.
   if (!mail || !server || !mayFetch(`http://${server.host}`, { ...reach, mayBeBare: true }))
     return { kind: "forbidden" };

@@ -1,4 +1,5 @@
 /** Sends one notification. Redirects are not followed, because they could lead to a private address. */
+import { mayCall } from "../../hub-core/base/network/outgoing-calls.ts";
 import type { Post, PostOutcome } from "../../hub-core/services/notifications/index.ts";
 import { isTimeout, readResponse } from "../../lib/checks/response.ts";
 import { withDeadline } from "../../lib/deadline.ts";
@@ -15,7 +16,8 @@ export async function sendPost(
   network: Pick<Fetcher, "fetch"> | null,
   textBytes = TEXT_BYTES,
 ): Promise<PostOutcome> {
-  const { origin, pathname, search, username, password } = new URL(post.url);
+  const { origin, hostname, pathname, search, username, password } = new URL(post.url);
+  if (!mayCall(hostname, reach.calls)) return { kind: "withheld" };
   if (!mayFetch(origin, reach)) return { kind: "forbidden" };
   try {
     return await withDeadline(post.timeoutMs, async (signal) => {

@@ -8,10 +8,12 @@
  * The files of 0.4.0 pass no `--split`, and let wrangler bundle one module that exports MPREG's code.
  * The files of 0.3.0 pass no flag, and their `main` is MPREG's own code. Their regions pass the bundled federation.
  */
+
 import { mkdir, rm } from "node:fs/promises";
 import { dirname, join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { scriptOf } from "../../hub-core/base/config/index.ts";
+import { outgoingCallsOf } from "../../hub-core/base/network/outgoing-calls.ts";
 import { DEVELOPMENT_ENTRY, DIST, WORKER_ENTRY } from "../base/layout.ts";
 import { readText, writeWhole } from "../base/runtime/files.ts";
 import { buildConsole } from "../build/console/build.ts";
@@ -61,7 +63,10 @@ async function refusal(): Promise<string | null> {
 
 async function entryText(file: string): Promise<string> {
   const source = JSON.stringify(relative(dirname(file), values.development ? DEVELOPMENT_ENTRY : WORKER_ENTRY));
-  const exported = `export * from ${source};\nexport { default } from ${source};\n`;
+  const calls = values.development && outgoingCallsOf(process.env.MPREG_OUTGOING_CALLS, "loopback");
+  const allowed =
+    calls && calls !== "loopback" ? `import { allowCalls } from ${source};\nallowCalls("${calls}");\n` : "";
+  const exported = `${allowed}export * from ${source};\nexport { default } from ${source};\n`;
   const federation = values.development ? (await lastWritten(folder))?.federation : undefined;
   const region = federation?.regions.find(({ id }) => scriptOf(id) === developmentScript(folder));
   if (!federation || !region) return exported;

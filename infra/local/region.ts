@@ -2,6 +2,7 @@
 
 import { join, relative } from "node:path";
 import type { Federation } from "../../hub-core/base/config/index.ts";
+import { outgoingCallsOf } from "../../hub-core/base/network/outgoing-calls.ts";
 import { answered } from "../base/rollout/open-requests.ts";
 import { type Bundle, modulesBeside } from "../base/runtime/bundle.ts";
 import { type Child, startChild } from "../base/runtime/child-process.ts";
@@ -185,6 +186,7 @@ export class Region {
       MPREG_FEDERATION: JSON.stringify(forWorker(federation)),
       MPREG_REGION_URLS: JSON.stringify(regionUrls),
       CLOUDFLARE_API_BASE_URL: process.env.CLOUDFLARE_API_BASE_URL ?? "",
+      MPREG_OUTGOING_CALLS: outgoingCallsOf(process.env.MPREG_OUTGOING_CALLS, "loopback"),
       MPREG_LOG_LEVEL: federation.settings.monitoring.logLevel,
       MPREG_BUILD: this.#bundle.hash,
       ...(this.#plan.platformLimits === "off" && { MPREG_SELF_HOSTED: "1" }),

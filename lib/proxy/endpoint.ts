@@ -8,6 +8,7 @@ import {
   tunnelIndex,
   tunnelOrigin,
 } from "../../hub-core/base/network/endpoint-address.ts";
+import type { OutgoingCalls } from "../../hub-core/base/network/outgoing-calls.ts";
 import { isAddress, isLoopback, isPublicHost, unbracketed } from "../../hub-core/base/network/public-host.ts";
 import type { PrivateNetworks } from "./private-networks.ts";
 
@@ -62,6 +63,8 @@ export interface Reach {
   readonly mayEnter?: boolean;
   /** True for a site process that reaches node endpoints. */
   readonly hasMesh?: boolean;
+  /** Only for promotions, notifications and DNS providers. */
+  readonly calls?: OutgoingCalls;
 }
 
 export function mayFetch(

@@ -3,8 +3,6 @@ import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
 import type { Declaration } from "../../hub-core/services/declaration/declaration.ts";
 import { TrafficOutbox } from "../../hub-core/services/traffic/batches.ts";
-import type { BackupDocument } from "../../infra/cli/backup/documents.ts";
-import { withoutWebhooks } from "../../infra/cli/backup/drill-planet.ts";
 import { type Backup, checksumOf } from "../../workers/edge/handlers/admin/backup/schemas.ts";
 import { HeldSites } from "../../workers/edge/services/held-sites.ts";
 import { serviceStateOf } from "../../workers/edge/services/state.ts";
@@ -390,14 +388,4 @@ test("SITE-11: a backup has a namespace that only redirects", async () => {
   const wanted = { ...declaration([]), sites: [{ hosts: ["old.test"], paths: [], redirect_to: "https://new.test" }] };
   await apply(edge, wanted);
   expect((await backup()).groups[0]?.declarations).toMatchObject([{ declaration: wanted }]);
-});
-
-test("the hubs of a drill learn neither the DNS provider nor the mail server", async () => {
-  const url = "smtps://user:real@mail.test";
-  const notifications = [{ name: "team", type: "email", url, from: "a@shop.test", to: ["b@shop.test"] }] as const;
-  await apply(edge, { ...shop(), notifications, dns: { provider: "cloudflare", token: "real", ttl_ms: 60_000 } });
-  const fresh = await startEdge(Date.now());
-  await send(fresh, "/admin/restore", withoutWebhooks((await backup()) as unknown as BackupDocument));
-  expect(declared(fresh)).toMatchObject([{ dns: { url: "https://drill.invalid/" } }]);
-  expect(JSON.stringify(declared(fresh))).not.toContain("real");
 });

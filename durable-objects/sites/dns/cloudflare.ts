@@ -42,7 +42,10 @@ const zones = new Map<string, string>();
 const zoneKey = ({ settings, host }: ProviderCall): string => `${settings.token} ${settings.zone} ${host}`;
 const isProxied = ({ attributes }: DnsRecord): boolean => attributes?.proxied === true;
 
+const apiOf = ({ env }: ProviderCall): string => env.CLOUDFLARE_API_BASE_URL || API;
+
 export const cloudflare: Provider = {
+  serverOf: (call) => new URL(apiOf(call)).hostname,
   async read(call) {
     const own = await recordsNamed(call, call.host);
     return own.length === 0 && call.followsWildcard ? wildcardRecords(call) : own;
@@ -148,7 +151,7 @@ async function list<T>(call: ProviderCall, path: string, filter: Record<string, 
 
 async function send<T>(call: ProviderCall, path: string, body?: object): Promise<Envelope<T>> {
   const { token = "" } = call.settings;
-  const response = await fetch((call.env.CLOUDFLARE_API_BASE_URL || API) + path, {
+  const response = await fetch(apiOf(call) + path, {
     ...(body && { method: "POST", body: JSON.stringify(body) }),
     headers: { authorization: `Bearer ${token}`, "content-type": "application/json", "user-agent": USER_AGENT },
     redirect: "manual",

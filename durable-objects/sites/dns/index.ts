@@ -1,5 +1,6 @@
 /** Makes one call to a DNS provider. The hub decides when to call, and when to try again. */
 
+import { mayCall, NOT_CALLED } from "../../../hub-core/base/network/outgoing-calls.ts";
 import { DNS_PROVIDERS, type ProviderName } from "../../../hub-core/services/declaration/dns-providers.ts";
 import type { DnsCall, DnsOutcome } from "../../../hub-core/sites/dns/calls.ts";
 import { isTimeout } from "../../../lib/checks/response.ts";
@@ -20,10 +21,13 @@ export async function callDns(
 ): Promise<DnsOutcome> {
   const { settings, timeoutMs } = asked;
   const provider = CALLS[settings.provider];
+  const label = DNS_PROVIDERS[settings.provider].label(settings);
   try {
     return await withDeadline(timeoutMs, (signal) => {
       const call = { ...asked, ...access, signal };
       return new Promise<DnsOutcome>((resolve, reject) => {
+        if (!mayCall(provider.serverOf(call), access.reach.calls))
+          return resolve({ kind: "failed", detail: `${label} ${NOT_CALLED}`, isWithheld: true });
         // A socket that is still connecting cannot be aborted.
         signal.addEventListener("abort", () => reject(signal.reason));
         if (change) provider.change(call, change).then(() => resolve({ kind: "changed" }), reject);
@@ -31,7 +35,6 @@ export async function callDns(
       });
     });
   } catch (error) {
-    const label = DNS_PROVIDERS[settings.provider].label(settings);
     const { message, retryAfterMs } =
       error instanceof ProviderError
         ? error

@@ -18,6 +18,8 @@ export interface ProviderCall extends DnsAccess, Pick<DnsCall, "settings" | "hos
 }
 
 export interface Provider {
+  /** The name or address to which `read` and `change` connect. */
+  serverOf(call: ProviderCall): string;
   /** Returns null if the provider cannot list records. */
   read(call: ProviderCall): Promise<DnsRecord[] | null>;
   change(call: ProviderCall, change: DnsChange): Promise<void>;

@@ -203,3 +203,16 @@ test("Cloudflare: a general error is explained by its cause", async () => {
   vi.stubGlobal("fetch", async () => Response.json({ success: false, errors }, { status: 400 }));
   expect(await call(CLOUDFLARE)).toEqual(failure("many tags (9300)"));
 });
+
+test.each<DnsSettings>([
+  { provider: "cloudflare", token: "t", ttl_ms: 60_000 },
+  { provider: "webhook", url: "https://dns.test/", secret: "k".repeat(32), ttl_ms: 60_000 },
+  { provider: "rfc2136", server: "ns.test", zone: "shop.test", key_name: "k", secret: btoa(KEY), ttl_ms: 60_000 },
+])("a local federation does not call $provider, and says so", async (settings) => {
+  const fetch = vi.fn();
+  vi.stubGlobal("fetch", fetch);
+  const access = { env: {}, connect, reach: { mayBePrivate: true, mayBeBare: true, calls: "loopback" } } as const;
+  for (const change of [null, { keep: [], remove: [], add: [], reason: "why" }])
+    expect(await callDns({ settings, host, change, timeoutMs: 60_000 }, access)).toMatchObject(failure("not called"));
+  expect([fetch.mock.calls, connect.mock.calls]).toEqual([[], []]);
+});

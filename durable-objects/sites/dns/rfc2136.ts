@@ -28,6 +28,7 @@ const FAULTS: Readonly<Record<number, string>> = {
 };
 
 export const rfc2136: Provider = {
+  serverOf: (call) => addressOf(call).hostname,
   read,
 
   async change(call, { keep, remove, add }) {
@@ -129,10 +130,15 @@ async function overTcp(call: ProviderCall, message: Uint8Array): Promise<Uint8Ar
   }
 }
 
-function open({ settings: { server = "" }, reach, env, connect }: ProviderCall): Socket {
+function addressOf({ settings: { server = "" } }: ProviderCall): URL {
   const isBareIpv6 = /^[^[]*:.*:/.test(server);
   const url = URL.parse(`dns://${isBareIpv6 ? `[${server}]` : server}`);
   if (!url?.hostname || url.pathname) throw new ProviderError("is not an address, expected HOST or HOST:PORT");
+  return url;
+}
+
+function open(call: ProviderCall): Socket {
+  const [{ reach, env, connect }, url] = [call, addressOf(call)];
   // A primary server is often private. Other ports may belong to other programs, so the rule for endpoints applies.
   if (url.port === "" || url.port === "53") return connect(`${url.hostname}:53`);
   if (!reach.mayBePrivate && !isPublicHost(url.hostname)) throw new ProviderError(`${PRIVATE_ADDRESS} or port 53`);

@@ -18,6 +18,7 @@ const listSchema = z.object({
 });
 
 export const webhook: Provider = {
+  serverOf: ({ settings }) => new URL(settings.url ?? "").hostname,
   async read(call) {
     const text = await post(call, "dns.read", {});
     if (!text.includes('"records"')) return null;

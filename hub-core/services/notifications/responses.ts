@@ -1,4 +1,5 @@
 /** Decides from a receiver's response whether a notification is delivered, refused for good, or tried again. */
+import { NOT_CALLED } from "../../base/network/outgoing-calls.ts";
 import { type Backoff, delayOf } from "../../base/time/backoff.ts";
 import type { DurationMs } from "../../base/types.ts";
 import type { Receiver } from "../declaration/declaration.ts";
@@ -21,6 +22,7 @@ export const UNANSWERED = {
   unreachable:
     "cannot connect to the receiver. Check its host name, port and certificate, and whether its address is private",
   forbidden: "the address is private or a bare IP address. Private addresses require proxy.private_endpoints",
+  withheld: `the receiver ${NOT_CALLED}`,
   outdated: "the sending hub does not have the newest sites file yet",
 } as const;
 
@@ -32,6 +34,8 @@ export function afterAttempt(sent: Notification, type: Receiver["type"], outcome
   const tried = { ...sent, attempts: sent.attempts + 1, waitMs: delayOf(RETRY, sent.attempts) };
   // Somebody waits for the result of a test.
   const unlessFinal = sent.phase === "test" ? "failed" : "pending";
+  // A retry would deliver an old message to real people after a restart that allows the call.
+  if (outcome.kind === "withheld") return { ...tried, state: "failed", detail: UNANSWERED.withheld };
   if (outcome.kind !== "answered") {
     const detail = UNANSWERED[outcome.kind] + (type === "email" && outcome.kind === "timeout" ? BLOCKED_PORTS : "");
     return { ...tried, state: unlessFinal, unanswered: sent.unanswered + 1, detail };

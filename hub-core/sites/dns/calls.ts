@@ -42,4 +42,10 @@ export type DnsOutcome =
   | { readonly kind: "read"; readonly records: readonly DnsRecord[] | null }
   | { readonly kind: "changed" }
   /** Viewers read `detail`. `retryAfterMs` is set at a rate limit, and holds back all calls of the namespace. */
-  | { readonly kind: "failed"; readonly detail: string; readonly retryAfterMs?: DurationMs };
+  | {
+      readonly kind: "failed";
+      readonly detail: string;
+      readonly retryAfterMs?: DurationMs;
+      /** Set if a local federation has not made the call. */
+      readonly isWithheld?: true;
+    };

@@ -1,8 +1,6 @@
-import { Readable } from "node:stream";
 import { expect, test } from "vitest";
 import { compare } from "./compare.ts";
 import type { BackupDocument } from "./documents.ts";
-import { withoutWebhooks } from "./drill-planet.ts";
 
 async function* backup(keys: Readonly<Record<string, unknown>>): AsyncGenerator<BackupDocument> {
   const all = Object.entries(keys).map(([key, value]) => ({ key, value }));
@@ -42,18 +40,4 @@ test("clusters, eventual keys and ballots are compared, except for what ends by 
     "eventual_keys hits different",
     "global limit surplus",
   ]);
-});
-
-test("a drill restores no address of a promotion or a receiver, and that counts as no difference", async () => {
-  const services = [{ name: "db", promotion: { type: "webhook", url: "https://promote.example" } }];
-  const notifications = [
-    { name: "chat", type: "slack", url: "https://chat.example" },
-    { name: "on-call", type: "pagerduty", secret: "key" },
-  ];
-  const declarations = [{ declaration: { namespace: "default", services, notifications } }];
-  const taken = { groups: [{ group: "global", keys: [], declarations }] } as unknown as BackupDocument;
-  const restored = withoutWebhooks(taken);
-  expect(JSON.stringify(restored)).not.toContain(".example");
-  expect(JSON.stringify(restored).match(/drill\.invalid/g)).toHaveLength(2);
-  expect((await compare(Readable.from([taken]), Readable.from([restored]))).differences).toEqual([]);
 });

@@ -3,7 +3,6 @@
 import { canonical } from "../../../hub-core/base/json/canonical-json.ts";
 import type { Json } from "../../../hub-core/base/types.ts";
 import { type BackupDocument, clustersIn, type SectionName } from "./documents.ts";
-import { withoutWebhooks } from "./drill-planet.ts";
 
 export interface Difference {
   /** A group for strong keys and proposals, otherwise a section. */
@@ -61,10 +60,7 @@ export async function compare(
 async function itemsOf(documents: AsyncIterable<BackupDocument>, now: number): Promise<ReadonlyMap<string, Item>> {
   const all = new Map<string, Item>();
   for await (const document of documents) {
-    const items = [
-      ...withoutWebhooks(document).groups.flatMap((group) => [...ofGroup(group, now)]),
-      ...ofSections(document, now),
-    ];
+    const items = [...document.groups.flatMap((group) => [...ofGroup(group, now)]), ...ofSections(document, now)];
     for (const item of items) all.set(`${item.kind} ${item.group} ${item.key}`, item);
   }
   return all;

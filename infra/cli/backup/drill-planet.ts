@@ -1,13 +1,11 @@
 /** Builds the smallest federation that can hold a backup: the same name and regions, with one hub per group. */
-import { type BackupDocument, checksumOf, type Summary } from "./documents.ts";
+import type { BackupDocument, Summary } from "./documents.ts";
 
 const GLOBAL = "global";
 const ROUND_TRIP_MS = 20;
 /** The highest value that the configuration allows for the limits on clusters, proposals and eventual keys. */
 const HIGHEST_LIMIT = 10_000;
 const MAX_CHILD_HUBS = 200;
-const NOWHERE = "drill.invalid";
-const NO_PROVIDER = { provider: "webhook", url: `https://${NOWHERE}/`, secret: "A".repeat(32) };
 
 /** Returns a federation file as JSON, which is valid YAML. */
 export function planetFor(
@@ -55,30 +53,4 @@ export async function clustersPerHub(documents: AsyncIterable<BackupDocument>): 
     if (config) return (config.value as { limits?: { max_clusters?: number } }).limits?.max_clusters ?? HIGHEST_LIMIT;
   }
   return HIGHEST_LIMIT;
-}
-
-/**
- * The drill's hubs may find a real cluster unreachable, and must not promote its standby, remove it from DNS or notify
- * anybody. No agent knows the drill, and no name under `.invalid` exists (RFC 6761).
- */
-export function withoutWebhooks(document: BackupDocument): BackupDocument {
-  const groups = document.groups.map((group) => {
-    const declarations = group.declarations?.map(({ declaration, ...saved }) => {
-      const services = declaration.services.map((each) =>
-        each.promotion ? { ...each, promotion: { type: "agent" } } : each,
-      );
-      const notifications = declaration.notifications?.map((each) => ({
-        ...each,
-        url: `${each.type === "email" ? "smtps" : "https"}://${NOWHERE}/`,
-      }));
-      const { zone, ttl_ms } = declaration.dns ?? {};
-      const dns = declaration.dns && { ...NO_PROVIDER, ttl_ms, ...(zone !== undefined && { zone }) };
-      return {
-        ...saved,
-        declaration: { ...declaration, services, ...(notifications && { notifications }), ...(dns && { dns }) },
-      };
-    });
-    return declarations ? { ...group, declarations } : group;
-  });
-  return { ...document, groups, checksum: checksumOf(groups) };
 }

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { type Federation, scriptOf } from "../../../hub-core/base/config/index.ts";
+import { outgoingCallsOf } from "../../../hub-core/base/network/outgoing-calls.ts";
 import { BUILT, IS_BUILT, TESTING_ENTRY, WORKER_ENTRY } from "../../base/layout.ts";
 import { compileWorker } from "../../base/runtime/bundle.ts";
 import { listen } from "../../base/runtime/listen.ts";
@@ -40,6 +41,7 @@ export async function describeFederation(
   const shared = {
     MPREG_FEDERATION: JSON.stringify(forWorker(federation)),
     MPREG_REGION_URLS: JSON.stringify(regions),
+    MPREG_OUTGOING_CALLS: outgoingCallsOf(process.env.MPREG_OUTGOING_CALLS, "loopback"),
     // Miniflare prints every line between the results of the tests.
     MPREG_LOG_LEVEL: "error",
     ...workerSecrets({ userKey: signing.key, peerKey: freshKey() }, security.previousSecretKeys),

@@ -13,7 +13,7 @@ const READ_WITHIN_MS: DurationMs = 5_000;
 /** A Worker has six connections. */
 const AT_ONCE = 5;
 
-/** With `force`, a provider's failure leaves the records unknown. */
+/** With `force`, a provider's failure leaves the records unknown. So does a provider that may not be called. */
 export async function readTakeOver(
   { env }: HubContext,
   { settings, hosts, uncertified = [] }: TakeOver,
@@ -29,7 +29,8 @@ export async function readTakeOver(
     const reads = hosts.slice(at, at + AT_ONCE).map(async ({ host, records: candidates }) => {
       const call = { settings, host, change: null, timeoutMs: READ_WITHIN_MS, followsWildcard: true };
       const outcome = fault ? null : await callDns(call, access);
-      if (outcome?.kind === "failed") fault ??= `The records of ${host} cannot be read: ${outcome.detail}`;
+      if (outcome?.kind === "failed" && !outcome.isWithheld)
+        fault ??= `The records of ${host} cannot be read: ${outcome.detail}`;
       const records = outcome?.kind === "read" ? outcome.records : null;
       const isProxied = records?.some(({ attributes }) => attributes?.proxied === true);
       const moves = !records?.some(({ value }) => candidates.some((each) => each.value === value));

@@ -221,7 +221,6 @@ export async function restoreFrom(
     ignoreClock,
     yes,
   }: Omit<RestoreOptions, keyof (TargetOptions & SecretOptions)> = {},
-  adapt = (document: BackupDocument): BackupDocument => document,
 ): Promise<Restored> {
   const summary = await checked(file, secret);
   const regions = summary.groups.map(({ group }) => group).filter((group) => group !== GLOBAL);
@@ -241,9 +240,8 @@ export async function restoreFrom(
       });
       step(`${doing} ${[...document.groups.map(({ group }) => group), ...sections].join(", ")}`);
       try {
-        const adapted = adapt(document);
-        const write = (): Promise<Restored> => restoreOne(target, { ...choices, ...query }, adapted);
-        const check = (): Promise<Restored> => restoreOne(target, { ...choices, ...query, check: "only" }, adapted);
+        const write = (): Promise<Restored> => restoreOne(target, { ...choices, ...query }, document);
+        const check = (): Promise<Restored> => restoreOne(target, { ...choices, ...query, check: "only" }, document);
         const part = await (query.check ? check() : inRounds(plans.shift() as Restored, write, check));
         if (query.check) plans.push(part);
         restored = sumOf(restored, part);

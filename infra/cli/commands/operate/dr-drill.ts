@@ -16,7 +16,7 @@ import type { FederationState } from "../../../local/federation-state.ts";
 import { portIsFree } from "../../../local/ports.ts";
 import { readBackup } from "../../backup/backup-file.ts";
 import { type Comparison, compare } from "../../backup/compare.ts";
-import { clustersPerHub, planetFor, withoutWebhooks } from "../../backup/drill-planet.ts";
+import { clustersPerHub, planetFor } from "../../backup/drill-planet.ts";
 import type { Secret } from "../../backup/seal.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { wholeNumber } from "../../parse-number.ts";
@@ -133,9 +133,7 @@ async function carriedOut(
   const began = Date.now();
   const fresh = await timed("start", () => startPlanet(folder, planet, options, reaper));
   const oldest = Math.min(...summary.groups.map(({ taken_at }) => Date.parse(taken_at)));
-  await timed("restore", () =>
-    restoreFrom(file, secret, fresh, { takeOver: true, ignoreClock: true }, withoutWebhooks),
-  );
+  await timed("restore", () => restoreFrom(file, secret, fresh, { takeOver: true, ignoreClock: true }));
   const { keys, differences } = await timed("compare", async () => {
     const copy = join(folder, "restored");
     for (let left = COMPARISONS; ; await sleep(SPREADS_MS)) {
@@ -189,6 +187,8 @@ function mpreg(
     // Detached, so that Ctrl-C reaches only the drill, which then cleans up.
     const child = spawn(process.execPath, [MPREG, ...args], {
       detached: true,
+      // On a server, even a loopback address can be a real promotion.
+      env: { ...process.env, MPREG_OUTGOING_CALLS: "none" },
       stdio: ["ignore", "pipe", "pipe", reaper.stdin],
     });
     const said = { stdout: "", stderr: "" };
