@@ -67,7 +67,7 @@ jobs:
       - run: |
           MPREG_TOKEN=$(npx --no-install mpreg token --config infra/topologies/planet.yaml --role admin --subject "$GITHUB_WORKFLOW" --expires 30m)
           export MPREG_TOKEN
-          npx --no-install mpreg rolling-update infra/topologies/planet.yaml --regions "$REGION" --timeout 300 --watch 30
+          npx --no-install mpreg rolling-update infra/topologies/planet.yaml --regions "$REGION" --timeout 300s --watch 30s
         env:
           REGION: ${{ matrix.region }}
           CLOUDFLARE_API_TOKEN: ${{ secrets.CLOUDFLARE_API_TOKEN }}

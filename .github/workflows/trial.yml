@@ -72,7 +72,7 @@ jobs:
           edges=$(mpreg plan --json | node --print 'JSON.parse(fs.readFileSync(0)).regions.map(({ url }) => url).join(" ")')
           MPREG_TOKEN=$(mpreg token --config mpreg-federation.yaml --role admin --expires 15m)
           export MPREG_TOKEN
-          mpreg verify $edges --wait 60 | tee verify.txt || status=$?
+          mpreg verify $edges --wait 60s | tee verify.txt || status=$?
           sed 's/^/    /' verify.txt | cat <(echo) - >> "$GITHUB_STEP_SUMMARY"
           exit "${status:-0}"
 

@@ -63,31 +63,22 @@ test.each([
   expect(() => pastTime(text, "--since", NOW)).toThrow(reason);
 });
 
-test("a duration has a unit, or the one that its flag is documented with", () => {
-  const seconds = (text: string): number => durationMs(text, "--timeout", { unit: "s" });
-  expect(["60", "60s", " 1 min ", "0.5", "0,5", "1m30s", "1 minute, 30 seconds"].map(seconds)).toEqual([
-    60_000, 60_000, 60_000, 500, 500, 90_000, 90_000,
+test("a duration needs a unit, unless it is 0 or the flag's name has one", () => {
+  const read = (text: string): number => durationMs(text, "--timeout");
+  expect(["0", "60s", " 1 min ", "0.5s", "0,5s", "1m30s", "1 minute, 30 seconds"].map(read)).toEqual([
+    0, 60_000, 60_000, 500, 500, 90_000, 90_000,
   ]);
-  expect(durationMs("1500", "--ttl", { unit: "ms" })).toBe(1_500);
-  expect(() => durationMs("12", "--expires", {})).toThrow("a number and its unit, as in 90s, 5m or 12h");
-  expect(() => durationMs("700", "--timeout", { unit: "s", mostMs: 600_000 })).toThrow("up to 10m");
-  for (const wrong of ["", "-5", "soon", "5 parsecs", "1h later", "1e99", "1.2.3"])
-    expect(() => seconds(wrong)).toThrow(`--timeout ${wrong}`);
+  expect(durationMs("1500", "--ms", { namedUnit: "ms" })).toBe(1_500);
+  for (const wrong of ["60", "0.5", "0,5", "", "-5", "soon", "5 parsecs", "1h later", "1e99", "1.2.3"])
+    expect(() => read(wrong)).toThrow(`--timeout ${wrong}: expected a number and its unit`);
 });
 
-test("a refusal names the unit in which a bare number was read", () => {
-  expect(() => durationMs("30", "--ttl", { unit: "ms", leastMs: 1_000 })).toThrow(
-    "--ttl 30 is read as 30 milliseconds. Expected a time with its unit, 1s or more, such as 30s",
-  );
-  expect(() => durationMs("5000", "--wait", { unit: "s", mostMs: 600_000 })).toThrow(/5000 seconds.*such as 5000ms/);
-  expect(() => durationMs("5h", "--wait", { unit: "s", mostMs: 600_000 })).toThrow("as in 90s or 5m, up to 10m");
-});
-
-test("only a bare number of a few milliseconds gets a note", () => {
-  const written = vi.mocked(process.stderr.write);
-  for (const text of ["5ms", "5s", "0", "5000"]) durationMs(text, "--max-age", { unit: "ms" });
-  durationMs("5", "--timeout", { unit: "s" });
-  expect(written).not.toHaveBeenCalled();
-  expect(durationMs("5", "--max-age", { unit: "ms" })).toBe(5);
-  expect(written).toHaveBeenCalledWith(expect.stringContaining("read as 5 milliseconds. Write 5s"));
+test.each([
+  ["15000", { leastMs: 1_000, mostMs: 86_400_000 }, /Add the unit, as in 15000ms or 15000s$/],
+  ["30", { leastMs: 1_000 }, /Add the unit, as in 30s or 30m$/],
+  ["5000", { mostMs: 600_000 }, /Add the unit, as in 5000ms$/],
+  ["0", { leastMs: 1_000 }, /as in 90s, 5m or 12h, 1s or more$/],
+  ["5h", { mostMs: 600_000 }, /as in 90s or 5m, up to 10m$/],
+])("the refusal of --ttl %s shows only values that the flag accepts", (text, rule, advice) => {
+  expect(() => durationMs(text, "--ttl", rule)).toThrow(advice);
 });

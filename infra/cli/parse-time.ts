@@ -18,38 +18,33 @@ const UNITS: readonly (readonly [pattern: RegExp, ms: number])[] = [
 ];
 
 interface DurationRule {
-  /** The unit of a bare number. If it is not set, bare numbers are rejected. */
-  readonly unit?: "ms" | "s";
+  /** The unit that the flag's name states, as in `--ms`. */
+  readonly namedUnit?: "ms";
   readonly leastMs?: number;
   readonly mostMs?: number;
-  /** A bare number of milliseconds below this was probably meant as seconds, and gets a note. The default is 1 s. */
-  readonly plausibleMs?: number;
 }
 
-/** Accepts forms such as `90s`, `5 min`, `1h30m` and `1,5 hours`, or a bare number in the flag's unit. */
-export function durationMs(text: string, flag: string, rule: DurationRule): number {
-  const { unit, leastMs = 0, mostMs = Infinity, plausibleMs = SECOND_MS } = rule;
+/** Accepts forms such as `90s`, `5 min`, `1h30m` and `1,5 hours`. Only 0 needs no unit, because 15000 is 15 s or 4 hours. */
+export function durationMs(text: string, flag: string, rule: DurationRule = {}): number {
+  const { namedUnit, leastMs = 0, mostMs = Infinity } = rule;
   const typed = text.trim().toLowerCase();
-  const isBare = /^(\d+([.,]\d+)?|[.,]\d+)$/.test(typed);
-  const ms = isBare ? Number(typed.replace(",", ".")) * (unit === "s" ? SECOND_MS : 1) : sumOf(typed);
-  const reading = isBare && unit && `${flag} ${typed} is read as ${typed} ${unit === "s" ? "seconds" : "milliseconds"}`;
-  if ((!isBare || reading) && ms !== null && ms >= leastMs && ms <= mostMs) {
-    if (reading && unit === "ms" && ms > 0 && ms < plausibleMs)
-      progress(`note: ${reading}. Write ${typed}s if you mean seconds, or ${typed}ms to avoid this note`);
-    return Math.round(ms);
-  }
+  const bare = /^(\d+([.,]\d+)?|[.,]\d+)$/.test(typed) ? Number(typed.replace(",", ".")) : null;
+  const fits = (amount: number | null): amount is number => amount !== null && amount >= leastMs && amount <= mostMs;
+  const ms = bare === 0 || (bare !== null && namedUnit) ? bare : sumOf(typed);
+  if (fits(ms)) return Math.round(ms);
   const least = leastMs > 0 ? `, ${spoken(leastMs)} or more` : "";
   const range =
     mostMs === Infinity ? least : `, ${leastMs > 0 ? `from ${spoken(leastMs)} to` : "up to"} ${spoken(mostMs)}`;
-  const fits = (amount: number): boolean => amount >= leastMs && amount <= mostMs;
-  if (reading && ms !== null) {
-    const [meant, otherMs] = unit === "s" ? [`${typed}ms`, ms / SECOND_MS] : [`${typed}s`, ms * SECOND_MS];
-    throw usageError(`${reading}. Expected a time with its unit${range}${fits(otherMs) ? `, such as ${meant}` : ""}`);
-  }
+  const fitting = (examples: readonly string[]): string =>
+    examples
+      .filter((example) => fits(sumOf(example)))
+      .join(", ")
+      .replace(/, (?=[\w.]+$)/, " or ");
+  const meant = bare !== null && ms === null && fitting(["ms", "s", "m"].map((unit) => `${bare}${unit}`));
+  if (meant) throw usageError(`${flag} ${text}: expected a number and its unit. Add the unit, as in ${meant}`);
   if (/^[\d.,]+ ?(y|yrs?|years?|mo|months?)$/.test(typed))
     throw usageError(`${flag} ${text}: months and years differ in length. Expected days, as in 30d${range}`);
-  const examples = ["90s", "5m", "12h"].filter((example) => fits(sumOf(example) ?? 0));
-  const listed = examples.join(", ").replace(/, (?=\w+$)/, " or ") || spoken(mostMs);
+  const listed = fitting(["90s", "5m", "12h"]) || spoken(mostMs);
   throw usageError(`${flag} ${text}: expected a number and its unit, as in ${listed}${range}`);
 }
 

@@ -16,7 +16,7 @@ test("a change is checked before it is proposed", () => {
   expect(() => changeableName("gossip.fanuot")).toThrow("did you mean gossip.fanout?");
   expect(() => changeableName("proxy.edge_freshness")).toThrow("in your federation file");
   expect(() => parseSetting("gossip.fanout", "21")).toThrow("<=20");
-  expect(() => parseSetting("gossip.interval", "5000")).toThrow("in seconds, and so is a number without a unit");
+  expect(() => parseSetting("gossip.interval", "5000s")).toThrow("These limits are in seconds");
   expect(() => parseSetting("routing.splits", '{"a":[{"share":1}]}')).toThrow("routing.splits.a.0: a version or tags");
 });
 

@@ -9,6 +9,7 @@ import { unified } from "../../hub-core/base/input/names.ts";
 import { plainNumber } from "../../hub-core/base/json/exact-json.ts";
 import { usageError } from "../base/errors.ts";
 import { suggestion } from "./parse-name.ts";
+import { durationMs } from "./parse-time.ts";
 
 export type Sections = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
@@ -75,23 +76,19 @@ export function changeableName(typed: string): string {
   throw usageError(`${[head, ...CHANGEABLE].join("\n  ")}\n${others}`);
 }
 
-/** Accepts what the file accepts, such as `500ms` for 0.5 seconds. */
+/** Accepts what the file accepts, except that a time needs its unit, as it does after a flag. */
 export function parseSetting(name: string, text: string): unknown {
   const path = name.split(".");
   const schema = schemaAt(hotSettings, path);
+  const unit = schema && unitOf(bareSchema(schema));
+  // This call throws, with the same advice as for a flag.
+  if (unit === "seconds" && Number(text) > 0) durationMs(text, name);
   const { value } = fromText(schema, text, true);
   const { error } = hotSettings.safeParse(withSetting({}, name, value));
   if (!error) return value;
   const reasons = error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
-  const unit = schema && unitOf(bareSchema(schema));
-  const units = unit ? [`These limits are in ${unit}, and so is a number without a unit`] : [];
+  const units = unit ? [`These limits are in ${unit}`] : [];
   throw usageError([`${name} cannot be ${text}`, ...reasons, ...units].join("\n  "));
-}
-
-/** True if the setting is a time, and the text has no unit. */
-export function isBareSeconds(name: string, text: string): boolean {
-  const { value } = fromText(schemaAt(hotSettings, name.split(".")), `${text}s`, true);
-  return /^[\d.]+$/.test(text) && hotSettings.safeParse(withSetting({}, name, value)).success;
 }
 
 /** A value of `undefined` removes the setting, and also its section if that becomes empty. */

@@ -46,7 +46,7 @@ test("a first deployment begins with the global hub; secrets go in by standard i
 });
 
 test("an update begins with the smallest region, and stops at the first that is not well: how to go on, and back", async () => {
-  const { code, told, calls } = await deploy({ regions: ALL_OLD, ill: ["large"] }, {}, "--yes", "--wait", "0.5");
+  const { code, told, calls } = await deploy({ regions: ALL_OLD, ill: ["large"] }, {}, "--yes", "--wait", "0.5s");
   expect(code).toBe(1);
   expect(did(calls)).toEqual(["deploy small", "deploy large"]);
   expect(told).toContain("regional-large: unhealthy");
@@ -106,7 +106,7 @@ test("where /health is closed it is asked with a token, signed with the key that
   await writeFile(file, `${TOPOLOGY}security: { authorization: { open: [] } }\n`);
   try {
     const platform = { regions: ALL_OLD, closedBy: KEYS.JWT_SECRET_KEY };
-    const { code, calls } = await deploy(platform, KEYS, "--yes", "--wait", "1");
+    const { code, calls } = await deploy(platform, KEYS, "--yes", "--wait", "1s");
     expect([code, did(calls)]).toEqual([0, ["deploy small", "deploy large", "deploy center"]]);
     const keyless = await deploy(platform, {}, "--yes");
     expect([keyless.code, keyless.calls]).toEqual([2, []]);
@@ -149,7 +149,7 @@ test("a rolling update of one region alone leaves the others to the next job", a
 });
 
 test("a region that is not well after a rolling update is rolled back, undrained, and the last that was touched", async () => {
-  const { code, told, calls } = await update({ regions: ALL_OLD, ill: ["large"] }, "--timeout", "1");
+  const { code, told, calls } = await update({ regions: ALL_OLD, ill: ["large"] }, "--timeout", "1s");
   expect(code).toBe(1);
   expect(told).toContain("large: failed, and was rolled back");
   expect(told).toContain("large runs build old, not drained");
@@ -161,7 +161,7 @@ test("a region that is not well after a rolling update is rolled back, undrained
 });
 
 test("a region whose new build is not taken by the platform keeps the one that it has, and none before it", async () => {
-  const { code, told } = await update({ regions: ALL_OLD, refuses: ["small"] }, "--timeout", "1");
+  const { code, told } = await update({ regions: ALL_OLD, refuses: ["small"] }, "--timeout", "1s");
   expect(code).toBe(1);
   expect(told).toContain("A request to the Cloudflare API failed.");
   expect((await state()).regions.small).toMatchObject({ build: "old", draining: false });
@@ -309,7 +309,7 @@ test("destroy deletes the edges' KV namespaces, except that of another federatio
 
 test("a rolling update that cannot roll back names the drained hubs, and the command that undrains them", async () => {
   const platform = { regions: ALL_OLD, ill: ["small"], refusesRollback: true };
-  const { code, told } = await update(platform, "--timeout", "0.5");
+  const { code, told } = await update(platform, "--timeout", "0.5s");
   expect([code, (await state()).regions.small?.draining]).toEqual([1, true]);
   expect(told).toMatch(/small runs build \w{12}, still drained: regional-small\n +large runs build old, not drained/);
   expect(told).toContain("mpreg undrain small --url https://mpreg-small.acme.workers.dev");
@@ -332,11 +332,11 @@ test("an interrupted deployment or rolling update says in which state each regio
 
 test("after the keys were lost, --renew-secrets uploads every region before it waits for their links", async () => {
   const platform = { regions: ALL_OLD, needsSameBuild: true, feed: { key: "a key that was lost", hosts: [] } };
-  const { code, told, calls } = await deploy(platform, KEYS, "--yes", "--renew-secrets", "--wait", "0.5");
+  const { code, told, calls } = await deploy(platform, KEYS, "--yes", "--renew-secrets", "--wait", "0.5s");
   expect([code, did(calls).length]).toEqual([0, 3]);
   expect(told).toContain("MPREG_PEER_KEY differs from that of center, large, small");
   const rotation = { ...KEYS, MPREG_PEER_KEY_PREVIOUS: platform.feed.key };
-  const careful = await deploy(platform, rotation, "--yes", "--renew-secrets", "--wait", "0.5");
+  const careful = await deploy(platform, rotation, "--yes", "--renew-secrets", "--wait", "0.5s");
   expect([careful.code, did(careful.calls)]).toEqual([1, ["deploy small"]]);
   expect(careful.told).not.toContain("differs from");
 });

@@ -67,7 +67,7 @@ test("with the paid plan, the deployment ends only when no machine answers 404 a
 test("a rolling update whose build does not start is rolled back", async () => {
   const [before, file] = [liveVersion(), join(directory, "one/wrangler.toml")];
   await writeFile(file, (await readFile(file, "utf8")).replace("vars = { ", '$&MPREG_FEDERATION = "broken", '));
-  const told = await expectEnd("one", 1, [COMMAND, "rolling-update", "--force", "--timeout", "10", "--watch", "0"]);
+  const told = await expectEnd("one", 1, [COMMAND, "rolling-update", "--force", "--timeout", "10s", "--watch", "0"]);
   expect(told).toContain("one: failed, and was rolled back");
   expect(told).toMatch(/one runs build \w+, not drained/);
   expect(told).toContain("configuration is not valid");
@@ -77,7 +77,7 @@ test("a rolling update whose build does not start is rolled back", async () => {
 test("the command that a failed deployment prints rolls back, also to other secrets", async () => {
   const before = liveVersion();
   const keys = { ...KEYS, MPREG_PEER_KEY: "another key of the hubs" };
-  const told = await expectEnd("one", 1, [COMMAND, "deploy", "--yes", "--renew-secrets", "--wait", "1"], keys);
+  const told = await expectEnd("one", 1, [COMMAND, "deploy", "--yes", "--renew-secrets", "--wait", "1s"], keys);
   expect(liveVersion()).not.toBe(before);
   const [, printed = ""] = /npx wrangler (rollback .*)/.exec(told) ?? [];
   await expectEnd("one", 0, [WRANGLER, ...printed.split(" ")]);

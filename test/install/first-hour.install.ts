@@ -179,7 +179,7 @@ test("a deployment that fails in the middle is completed by the same command", {
 
   cloudflare.ignoresOverrides = true;
   await expectEnd(
-    `${line} --sites-only --wait 1`,
+    `${line} --sites-only --wait 1s`,
     1,
     "Cloudflare ignores the override",
     /a tunnel.*DNS delivery.*nginx.*Caddy/s,
@@ -217,7 +217,11 @@ test("the real host and a wildcard move, and a gateway is added", { timeout: 900
 test("verify visits the deployed sites, sends a request through a tunnel, and tells a site from another server", async () => {
   const found = [`https://${WWW} answered 200`, "bytes went through it and back"];
   await expectEnd("verify --region shop-weur --only sites tunnels", 0, ...found);
-  await expectEnd("verify --only sites --site https://virginia.shop.test --wait 1", 1, "other than MPREG answered 200");
+  await expectEnd(
+    "verify --only sites --site https://virginia.shop.test --wait 1s",
+    1,
+    "other than MPREG answered 200",
+  );
 });
 
 test("visitors fail over when Cloudflare answers 521 for a dead server", async () => {

@@ -189,7 +189,7 @@ describe("a missing step gives the message that the guide for wrangler lists", (
     const secondUpload = lineOf(GUIDE, "eu-west --secrets-file");
     const verifyLinks = edited(lineOf(GUIDE, "mpreg verify"), /$/, " --only links");
     for (const step of [init, addSubdomain, plan, upload]) await type(step);
-    await expectRefusal(edited(verifyLinks, "--wait 60", "--wait 1"), "links");
+    await expectRefusal(edited(verifyLinks, "--wait 60s", "--wait 1s"), "links");
     const original = await readFile(project.path("mpreg-secrets.env"), "utf8");
     await type(setKey("x".repeat(32)));
     await expectRefusal(secondUpload, "differs");

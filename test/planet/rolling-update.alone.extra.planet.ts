@@ -71,7 +71,7 @@ test("under constant load every region gets another build, and not one request f
   const failed = watchFailures();
   const load = steadyLoad(planet, own.url);
   await sleep(2_000);
-  const update = planet.mpregJson<Result>("rolling-update", "--from", ANOTHER_BUILD, "--timeout", "120");
+  const update = planet.mpregJson<Result>("rolling-update", "--from", ANOTHER_BUILD, "--timeout", "120s");
   const result = await update.finally(async () => {
     await sleep(2_000);
     await load.stop();
@@ -97,7 +97,7 @@ test("an unhealthy build is rolled back, and the update stops", async () => {
     await awaitRegion({ id, url, hubs }, { build: null, least: "healthy" }, { withinMs: PATIENCE_MS });
   const [before] = await builds();
   // The broken build takes the whole timeout. It cannot be short, because it also limits the drain and the rollback.
-  const { code, stdout } = await planet.mpreg("rolling-update", "--from", BROKEN_BUILD, "--timeout", "75", "--json");
+  const { code, stdout } = await planet.mpreg("rolling-update", "--from", BROKEN_BUILD, "--timeout", "75s", "--json");
   expect(code).toBe(1);
   const { regions } = JSON.parse(stdout) as Result;
   expect(

@@ -39,7 +39,7 @@ test("a working federation passes every check, and nothing is left behind", asyn
     "--token",
     tokens.admin,
     "--wait",
-    "60",
+    "60s",
   );
   expect(code, stdout).toBe(0);
   // A busy machine may cause a warning about the latency of writes.
@@ -85,7 +85,7 @@ test.each<[Fault, CheckName, number, RegExp]>([
   ["deletes-blocked", "routing", 1, /cleanup: failed.*mpreg clusters remove mpreg-verify-/s],
 ])("the fault %s is reported with advice by the check %s", async (fault, check, exitCode, finding) => {
   // Only this finding takes time to appear. It needs two failed checks and the opinion of a second hub.
-  const wait = fault === "checks-blocked" ? "12" : "4";
+  const wait = fault === "checks-blocked" ? "12s" : "4s";
   const { code, stdout, report } = await verify(fault, "--only", check, "--wait", wait);
   expect(stdout).toMatch(finding);
   expect(stdout).toContain("to do:");

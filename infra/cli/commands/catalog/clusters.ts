@@ -160,8 +160,7 @@ async function change(id: string, options: TargetOptions, write: Write): Promise
   print(options.json, changed, () => clusterSummary(changed));
 }
 
-const timeoutOf = ({ timeout }: WaitOptions): number =>
-  durationMs(timeout, "--timeout", { unit: "s", mostMs: FURTHEST_MS });
+const timeoutOf = ({ timeout }: WaitOptions): number => durationMs(timeout, "--timeout", { mostMs: FURTHEST_MS });
 
 async function undrain(id: string, options: WaitOptions): Promise<void> {
   const write: Write = (cluster, input) => cluster.undrain.$post(input);

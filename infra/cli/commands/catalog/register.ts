@@ -55,8 +55,8 @@ interface RegisterOptions extends TargetOptions, Consent {
 
 const USUAL_INTERVAL_MS = 5_000;
 /** These are the edge's limits. Its refusal would name neither the flag nor the unit. */
-const TTL = { unit: "ms", leastMs: 1_000, mostMs: DAY_MS, plausibleMs: 5_000 } as const;
-const INTERVAL = { unit: "ms", leastMs: 500, mostMs: DAY_MS } as const;
+const TTL = { leastMs: 1_000, mostMs: DAY_MS } as const;
+const INTERVAL = { leastMs: 500, mostMs: DAY_MS } as const;
 
 const several = (value: string, previous: string[]): string[] => [...previous, value];
 

@@ -96,7 +96,7 @@ export function query(options: Omit<RouteOptions, "stateDir">): RouteQuery {
     exclude: options.exclude && separateNames(options.exclude).join(),
     sticky: options.sticky,
     limit: options.limit && String(wholeNumber(options.limit, "--limit", { least: 1 })),
-    max_age_ms: options.maxAge && String(durationMs(options.maxAge, "--max-age", { unit: "ms" })),
+    max_age_ms: options.maxAge && String(durationMs(options.maxAge, "--max-age")),
     strategy: options.strategy,
     explain: options.explain ? "1" : undefined,
   };

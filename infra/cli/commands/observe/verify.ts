@@ -57,7 +57,7 @@ export function verifyCommand(command: Command): Command {
 async function run(urls: readonly string[], flags: Flags): Promise<void> {
   await refuseUnwritableReport(flags.report);
   const only = flags.only?.map(checkNamed) ?? CHECK_NAMES;
-  const waitMs = durationMs(flags.wait, "--wait", { unit: "s" });
+  const waitMs = durationMs(flags.wait, "--wait");
   const clusterUrl = flags.clusterUrl === undefined ? undefined : webAddress(flags.clusterUrl, "--cluster-url");
   const sites = flags.site?.map((site) => webAddress(site, "--site"));
   await guardOverwrite(flags.report, "a report of mpreg verify", /"edges":.*"started_at":/s, flags);

@@ -42,7 +42,7 @@ export function chaosCommand(chaos: Command): Command {
           b,
           action: {
             kind: "slow",
-            extra_ms: durationMs(options.ms, "--ms", { unit: "ms", mostMs: 60_000, plausibleMs: 0 }),
+            extra_ms: durationMs(options.ms, "--ms", { namedUnit: "ms", mostMs: 60_000 }),
           },
         },
         options,

@@ -67,12 +67,13 @@ test("a split for a misspelt service is set, with a warning", async () => {
 });
 
 test.each([
-  ["gossip.interval", "500", "note: 500 is read as 500 seconds\n"],
-  ["gossip.interval", "500ms", ""],
-  ["gossip.fanout", "5", ""],
-])("config set %s %s names the unit only of a time without one", async (name, value, messages) => {
+  ["gossip.interval", "500", false],
+  ["gossip.interval", "500ms", true],
+  ["registry.ramp_up", "0", true],
+  ["gossip.fanout", "5", true],
+])("config set %s %s is refused only if it is a time without a unit", async (name, value, hasWritten) => {
   inForce({}, "file");
-  expect(await runGuarded(edge, "config", "set", name, value)).toMatchObject({ hasWritten: true, messages });
+  expect(await runGuarded(edge, "config", "set", name, value)).toMatchObject({ hasWritten });
 });
 
 function federationOf(group: object): void {

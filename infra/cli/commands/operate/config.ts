@@ -15,7 +15,6 @@ import {
   CONFIG_KEY,
   changeableName,
   entriesOf,
-  isBareSeconds,
   lostEntries,
   parseSetting,
   type Sections,
@@ -87,7 +86,6 @@ function valueText({ value, unit }: Setting): string {
 async function change(typed: string, text: string | undefined, options: PreviewOptions): Promise<void> {
   const name = changeableName(typed);
   const value = text === undefined ? undefined : parseSetting(name, text);
-  if (text !== undefined && isBareSeconds(name, text)) progress(`note: ${text} is read as ${value} seconds`);
   const target = await resolveTarget(options, options.dryRun ? "viewer" : "admin");
   // No other setting moves clients, or has entries.
   if (name === SPLITS) {

@@ -31,7 +31,7 @@ test("shutdown passes the timeout and prints the notified hubs", async () => {
     method === "GET"
       ? [200, { hubs: HUBS }]
       : [202, { hub_id: "local-nyc", state: "left", clusters: 0, groups: [], requests: 0, told: ["regional-us"] }];
-  const { out } = await edge.run("shutdown", "local-nyc", "--wait", "--timeout", "5");
+  const { out } = await edge.run("shutdown", "local-nyc", "--wait", "--timeout", "5s");
   expect(out).toBe("local-nyc left; told regional-us\n\nnpx --no-install mpreg undrain local-nyc brings it back\n");
   expect(edge.asked.at(-1)?.body).toEqual({ timeout_ms: 5_000 });
 });

@@ -122,5 +122,5 @@ function drainTable(answers: readonly Drain[]): string {
 
 /** Parses a timeout flag into milliseconds. */
 export function waitOf(text: string, flag: string): number {
-  return durationMs(text, flag, { unit: "s", mostMs: MOST_WAIT_MS });
+  return durationMs(text, flag, { mostMs: MOST_WAIT_MS });
 }

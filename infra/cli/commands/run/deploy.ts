@@ -161,7 +161,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
     );
   const sites = await sitesToDeploy(ownSites ? [ownSites] : typed.sites, deployable.federation);
   const options = resolved({ verify: project !== undefined, ...typed }, deployable.federation, sites);
-  const withinMs = durationMs(options.wait, "--wait", { unit: "s", leastMs: 1 });
+  const withinMs = durationMs(options.wait, "--wait", { leastMs: 1 });
   const stateDir = resolve(options.stateDir);
   await useStateDirectory(stateDir);
   const exposure = openPathWarnings(deployable.federation.settings.security, sites !== null || project !== undefined);

@@ -132,11 +132,9 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
     options.isolates === undefined ? undefined : wholeNumber(options.isolates, "--isolates", { least: 1, most: 1e6 });
   if (isolates !== undefined && rps + siteRps === 0 && !cachedReads)
     throw usageError("--isolates needs --rps, because idle isolates call no hub");
-  const scrapeInterval = durationMs(options.scrapeInterval, "--scrape-interval", { unit: "s" }) / 1_000;
+  const scrapeInterval = durationMs(options.scrapeInterval, "--scrape-interval") / 1_000;
   if (!(scrapeInterval === 0 || scrapeInterval >= 1))
-    throw usageError(
-      `--scrape-interval ${options.scrapeInterval}: expected 1s or more, or 0s for never. A bare number is read as seconds`,
-    );
+    throw usageError(`--scrape-interval ${options.scrapeInterval}: expected 1s or more, or 0s for never`);
   const deployable = await topologyToDeploy(topology);
   const ownSites = topology === undefined ? projectSites() : undefined;
   const profiles = options.profile ? [options.profile] : PROFILES;
@@ -274,7 +272,7 @@ function cachedReadsOf({ cachedRps, cachedKeys, maxAge, workerIsolates }: PlanOp
   return {
     rps: decimal(cachedRps, "--cached-rps", { least: 0, most: 1e6 }),
     keys: wholeNumber(cachedKeys ?? "1", "--cached-keys", { least: 1, most: 1_000 }),
-    maxAgeMs: durationMs(maxAge ?? "5s", "--max-age", {}),
+    maxAgeMs: durationMs(maxAge ?? "5s", "--max-age"),
     isolates:
       workerIsolates === undefined
         ? undefined

@@ -89,7 +89,6 @@ async function start(options: StartOptions): Promise<void> {
   const workerEntry = options.worker === undefined ? undefined : resolve(options.worker);
   const { platformLimits } = options;
   const codeUpdateDelayMs = durationMs(options.codeUpdateDelay, "--code-update-delay", {
-    unit: "s",
     mostMs: LIMITS.code_update_delay_ms,
   });
   if (codeUpdateDelayMs > 0 && platformLimits === "off")

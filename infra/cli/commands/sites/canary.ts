@@ -80,7 +80,7 @@ async function start(service: string, options: StartOptions): Promise<void> {
     ...(every !== undefined && { every_ms: durationMs(every, "--every", { leastMs: 1_000, mostMs: WEEK_MS }) }),
     ...(minRequests !== undefined && { min_requests: parseCount(minRequests) }),
     ...(slow !== undefined && {
-      slow_ms: durationMs(slow, "--slow", { unit: "ms", leastMs: 1, mostMs: DAY_MS, plausibleMs: 50 }),
+      slow_ms: durationMs(slow, "--slow", { leastMs: 1, mostMs: DAY_MS }),
     }),
   };
   const started = await callOk(await resolveTarget(options, "operator"), ({ api }) =>

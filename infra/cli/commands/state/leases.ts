@@ -68,7 +68,7 @@ async function show(id: string, options: LeaseOptions): Promise<void> {
 }
 
 async function grant(ttl: string, options: LeaseOptions): Promise<void> {
-  const ttl_ms = durationMs(ttl, "the TTL", { unit: "s", leastMs: 1_000, mostMs: 86_400_000 });
+  const ttl_ms = durationMs(ttl, "the TTL", { leastMs: 1_000, mostMs: 86_400_000 });
   const target = await resolveTarget(options, "operator");
   const scope = await scopeOf(target, options.scope);
   const lease = await callOk(target, ({ api }) => api.leases.$post({ header: {}, json: { ttl_ms, scope } }));

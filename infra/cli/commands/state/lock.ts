@@ -27,7 +27,7 @@ interface LockFlags extends TargetOptions {
 /** Events without `text` are printed only as JSON, so that a cron job that succeeds sends no mail. */
 type Report = (event: string, fields: object, text?: string) => void;
 
-const TTL = { unit: "s", leastMs: 3_000, mostMs: 86_400_000 } as const;
+const TTL = { leastMs: 3_000, mostMs: 86_400_000 } as const;
 /** The most time that a job gets between SIGTERM and SIGKILL. */
 const GRACE_MS = 5_000;
 /** A job is killed while this share of the TTL remains. */
@@ -52,7 +52,7 @@ async function runLocked(key: string, words: readonly string[], flags: LockFlags
     throw usageError(`write -- before the command: lock ${key} -- ${words[0]} …`);
   if (words[0] === "") throw usageError("the command after -- is empty");
   const ttlMs = durationMs(flags.ttl, "--ttl", TTL);
-  const timeoutMs = flags.timeout === undefined ? Infinity : durationMs(flags.timeout, "--timeout", { unit: "s" });
+  const timeoutMs = flags.timeout === undefined ? Infinity : durationMs(flags.timeout, "--timeout");
   const holdMs = flags.hold === undefined ? 0 : durationMs(flags.hold, "--hold", { mostMs: TTL.mostMs });
   if (holdMs > 0 && timeoutMs >= holdMs)
     progress("warning: other machines outwait --hold, and then run the command too. To skip it, add --timeout 0s");

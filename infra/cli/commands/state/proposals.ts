@@ -165,7 +165,7 @@ export function proposalBody(
     ...(threshold === undefined ? {} : { threshold: share(threshold, "--threshold") }),
     ...(timeout === undefined
       ? {}
-      : { timeout_ms: durationMs(timeout, "--timeout", { unit: "ms", leastMs: 100, mostMs: 30 * DAY_MS }) }),
+      : { timeout_ms: durationMs(timeout, "--timeout", { leastMs: 100, mostMs: 30 * DAY_MS }) }),
     ...(version === undefined ? {} : { expect: { version } }),
     ...(ifAbsent ? { expect: { version: 0 } } : {}),
   };
