@@ -199,12 +199,13 @@ test("a watch resumes at the next edge after its last change", async () => {
   expect(second.asked[0]?.headers["last-event-id"]).toBe("1");
 });
 
-test("inexact numbers are rounded unless exactNumber is set", async () => {
+test("a large integer is a bigint, and exactNumber converts every inexact number", async () => {
   const text =
     '{"key":"k","value":{"id":1234567890123456789,"price":2.10,"count":3,"note":"1.0, \\"2.0\\" 1234567890123456789"}}';
   const edge = await edgeThat((response) => response.writeHead(200).end(text));
   const read = (mpreg: Client) => mpreg.call(({ api }) => api.clusters.$get({ query: {} })) as Promise<unknown>;
-  expect(await read(connect({ edges: [edge.url] }))).toEqual(JSON.parse(text));
+  expect(await read(connect({ edges: [edge.url] }))).toMatchObject({ value: { id: 1234567890123456789n, price: 2.1 } });
+  expect(await read(connect({ edges: [edge.url], exactNumber: Number }))).toEqual(JSON.parse(text));
   const exactNumber = (digits: string) => (/^-?\d+$/.test(digits) ? BigInt(digits) : digits);
   expect(await read(connect({ edges: [edge.url], exactNumber }))).toEqual({
     key: "k",
@@ -214,7 +215,7 @@ test("inexact numbers are rounded unless exactNumber is set", async () => {
     response.writeHead(200, { "content-type": "text/event-stream" });
     response.write('id: 1\nevent: state\ndata: {"type":"put","key":"k","value":[1234567890123456789]}\n\n');
   });
-  for await (const change of connect({ edges: [stream.url], exactNumber }).watch({ kinds: ["state"] })) {
+  for await (const change of connect({ edges: [stream.url] }).watch({ kinds: ["state"] })) {
     expect(change).toMatchObject({ key: "k", value: [1234567890123456789n] });
     break;
   }
@@ -237,8 +238,8 @@ test("a value that is given as text is sent with its digits, and a bigint is nev
       ),
     );
   await put(null, "1234567890123456789");
-  await expect(put(1234567890123456789n)).rejects.toThrow(TypeError);
-  expect(sent).toEqual(["application/json 1234567890123456789"]);
+  await put(1234567890123456789n);
+  expect(sent).toEqual(Array(2).fill("application/json 1234567890123456789"));
 });
 
 test("blanks around an edge or a token are ignored, and a parameter that is null is not sent", async () => {

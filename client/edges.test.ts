@@ -1,4 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
+import { type DeclaredError, ERROR_CODES } from "../hub-core/base/error-codes.ts";
+import { connect } from "./connect.ts";
 import { Edges } from "./edges.ts";
 
 test("after a 503 that is not retried, the next request goes to another edge", async () => {
@@ -124,4 +126,33 @@ test.each([
   const renewedAt = edges.send(path, { method: "PUT" }).then(() => Date.now());
   await vi.advanceTimersByTimeAsync(patienceMs);
   expect((await renewedAt) - start).toBe(patienceMs);
+});
+
+/** Returns the edges that got an increment which the first edge has refused. */
+async function edgesAsked(status: number, problem: object): Promise<string> {
+  let asked = "";
+  const fetch = async (url: string): Promise<Response> => {
+    asked += new URL(url).host;
+    return asked.length > 1 ? Response.json({}) : Response.json({ detail: "", ...problem }, { status });
+  };
+  const { state } = connect({ edges: ["http://a", "http://b"], fetch });
+  await state.apply("k", { type: "counter", op: "increment" }).catch(String);
+  return asked;
+}
+
+test("an eventual write goes to the next edge after a 503 only if that proves that nothing was applied", async () => {
+  // These concern reads or the whole federation, so no edge would do better.
+  const settled = ["no_eligible_cluster", "records_missing", "stale"];
+  for (const [code, { status, retry }] of Object.entries<DeclaredError>(ERROR_CODES))
+    if (status.includes(503) && !settled.includes(code))
+      expect(await edgesAsked(503, { code }), code).toBe(retry === "unsafe" ? "a" : "ab");
+  expect(await edgesAsked(503, { code: "region_unreachable", reached: false })).toBe("ab");
+  expect(await edgesAsked(503, { code: "of_a_later_version" })).toBe("a");
+  expect(await edgesAsked(503, {})).toBe("a");
+  expect(await edgesAsked(504, { code: "outcome_unknown" })).toBe("a");
+});
+
+test("an eventual write that was limited is repeated at the same edge", async () => {
+  expect(await edgesAsked(429, { code: "too_many_writes" })).toBe("aa");
+  expect(await edgesAsked(429, {})).toBe("a");
 });

@@ -24,6 +24,7 @@ import {
   outcomeUnknown,
   type Sent,
   waitBefore,
+  wasNotApplied,
   wasNotSent,
 } from "./retry.ts";
 import { IS_BROWSER, IS_WORKER } from "./runtime.ts";
@@ -219,7 +220,11 @@ export class Failover {
       const edge = options.only ?? (this.#preferred() + skipped) % this.#edges.length;
       const session = mayUseSession ? this.#sessions[edge] : undefined;
       const outcome = await this.#attempt(edge, session, sent, init, options);
-      const failure = await failureOf(sent, outcome, options);
+      const isProblem = outcome.kind === "answered" && outcome.response.status >= 429 && !options.isProxied;
+      const problem = isProblem ? await problemOf(outcome.response.clone()) : null;
+      // A removed region refuses for good, but another edge does not.
+      const isRemoved = problem?.code === "region_removed" && this.count > 1;
+      const failure = isRemoved ? "failed" : await failureOf(sent, outcome, options);
       // `fetch` follows a service's redirect, so the connection that failed may not be the one to the edge.
       const mayBeRedirected =
         outcome.kind === "silent" && failure === "unsent" && options.isProxied && init.redirect !== "manual";
@@ -228,7 +233,8 @@ export class Failover {
       const isDone = failure === null;
       // Other retries use HTTP, because the session's hub may be the cause of the failure.
       mayUseSession &&= failure === "overloaded" || failure === "limited";
-      const wasRefused = failure === "unsent" || failure === "overloaded";
+      const wasRefused =
+        failure === "unsent" || failure === "overloaded" || (problem !== null && wasNotApplied(problem));
       if (wasRefused && sent.body instanceof ReadableStream) sent.body = (await options.bodyAgain?.()) ?? sent.body;
       const isSpent = sent.body instanceof ReadableStream && (sent.body.locked || outcome.kind === "answered");
       const isRepeatable =

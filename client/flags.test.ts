@@ -20,6 +20,14 @@ const slow =
     sleep(ms).then(() => reply(url));
 const never = (): Promise<never> => new Promise(() => undefined);
 
+/** Returns a value of any type, "fallback", or the error's code. */
+function anyFlag({ state }: ReturnType<typeof connect>): Promise<unknown> {
+  return state.flag<unknown>("a/k", undefined).then(
+    (value) => (value === undefined ? "fallback" : value),
+    (error) => error.code,
+  );
+}
+
 function edgeWith(reply: Reply, options: Pick<ConnectOptions, "token" | "exactNumber"> = {}, isBound = true) {
   const edge = { reply, calls: 0 };
   const fetch = async (url: string): Promise<Response> => {
@@ -27,13 +35,13 @@ function edgeWith(reply: Reply, options: Pick<ConnectOptions, "token" | "exactNu
     return edge.reply(url);
   };
   const mpreg = connect({ ...options, ...(isBound ? { binding: { fetch } } : { edges: ["http://edge"], fetch }) });
-  /** Returns the value or the error's code, and the virtual time that the call took. It lets a second pass. */
-  const visit = async (afterMs = 0): Promise<[unknown, number]> => {
+  /** Returns the value or the error's code, and the virtual time that the call took. It lets `forMs` pass. */
+  const visit = async (afterMs = 0, forMs = 1_000): Promise<[unknown, number]> => {
     await vi.advanceTimersByTimeAsync(afterMs);
     const start = Date.now();
-    const value = mpreg.state.flag("a/k", "fallback").catch((error) => error.code);
+    const value = anyFlag(mpreg);
     const timed = value.then((it): [unknown, number] => [it, Date.now() - start]);
-    await vi.advanceTimersByTimeAsync(1_000);
+    await vi.advanceTimersByTimeAsync(forMs);
     return timed;
   };
   return { edge, mpreg, visit };
@@ -53,16 +61,48 @@ test("CLIENT-7: calls share a read for a second, and a binding's next call gets 
 test.each<[unknown, unknown, unknown]>([
   ...["true", "ON", "Yes", "1"].map((text): [string, boolean, boolean] => [text, false, true]),
   ...["False", "off", "NO", "0"].map((text): [string, boolean, boolean] => [text, true, false]),
-  ["flase", false, "flase"],
-  ["", true, ""],
-  [0, true, 0],
-  [["off"], false, ["off"]],
+  ...["disabled", "", null, 2, ["off"], {}].flatMap((other) =>
+    [false, true].map((fallback): [unknown, boolean, boolean] => [other, fallback, fallback]),
+  ),
+  [0, true, false],
+  [1, false, true],
   ["off", "on", "off"],
-  ["1", 0, "1"],
+  [2, "1", "2"],
+  [false, "on", "false"],
+  [{}, "on", "on"],
+  ["-2.5", 0, -2.5],
+  ...["", "10%", "0x10", true, null, [1]].map((other): [unknown, number, number] => [other, 7, 7]),
+  ["ann", ["bob"], ["bob"]],
+  [["ann"], {}, {}],
+  [{ a: 1 }, {}, { a: 1 }],
+  ["any", null, "any"],
 ])("CLIENT-7: the value %j with the fallback %j is read as %j", async (value, fallback, expected) => {
   const olderEdge: Reply = (url) => (url.includes("/flags/") ? problem(404, "not_found")() : Response.json({ value }));
   for (const { mpreg } of [edgeWith(copy(value)), edgeWith(copy(value), {}, false), edgeWith(olderEdge)])
     expect(await mpreg.state.flag("a/k", fallback)).toEqual(expected);
+});
+
+test("a value of another type than the fallback gets one warning", async () => {
+  const { mpreg } = edgeWith(copy("disabled"));
+  for (let i = 0; i < 3; i++) await mpreg.state.flag("a/k", false);
+  expect(vi.mocked(console.warn).mock.calls).toEqual([[expect.stringContaining("a/k")]]);
+});
+
+test.each([true, false])("CLIENT-7: the first call waits for a slow edge's value (bound: %s)", async (isBound) => {
+  const { visit } = edgeWith(slow(3_000, copy("closed")), {}, isBound);
+  expect(await visit(0, 5_000)).toEqual(["closed", 3_000]);
+});
+
+test("CLIENT-7: if the edge hangs, only one call waits 5 s for a first value", async () => {
+  const { mpreg, visit } = edgeWith(never);
+  expect([await visit(0, 5_000), await visit()]).toEqual([
+    ["fallback", 5_000],
+    ["fallback", 0],
+  ]);
+  const other = Promise.race([mpreg.state.flag("a/other", "fallback"), sleep(901)]);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(await other).toBe("fallback");
+  expect((await visit(60_000))[1]).toBeLessThanOrEqual(900);
 });
 
 test("CLIENT-7: a call waits for a distant edge only if the value's total age nears a minute", async () => {
@@ -162,7 +202,7 @@ function shopWith(header: (proof: string) => string | null) {
   const forward = () => mpreg.fetch("shop", new Request("https://shop.example/"));
   const visit = async (afterMs = 3_000): Promise<unknown> => {
     await vi.advanceTimersByTimeAsync(afterMs);
-    const value = await mpreg.state.flag("a/k", "fallback").catch((error) => error.code);
+    const value = await anyFlag(mpreg);
     await Promise.all([forward(), vi.advanceTimersByTimeAsync(edge.originMs)]);
     return value;
   };
@@ -212,7 +252,17 @@ test("CLIENT-8: a carried value is not used beyond its greatest age, nor after a
   expect([await visit(1_000), await visit(1_000)]).toEqual(["new", "token_revoked"]);
 });
 
-test("a flag keeps the digits of its numbers for exactNumber", async () => {
-  const { visit } = edgeWith(() => new Response('{"value":1234567890123456789}'), { exactNumber: BigInt });
-  expect((await visit())[0]).toBe(1234567890123456789n);
+test.each<[string, unknown, unknown]>([
+  ["1234567890123456789", 0, 1234567890123456789n],
+  ['"1234567890123456789"', 0n, 1234567890123456789n],
+  ["5", 0n, 5n],
+  ["2.10", "", "2.10"],
+])("the flag %s with the fallback %s keeps its digits", async (json, fallback, expected) => {
+  const { mpreg } = edgeWith(() => new Response(`{"value":${json}}`));
+  expect(await mpreg.state.flag("a/k", fallback)).toBe(expected);
+});
+
+test("exactNumber converts the numbers of a flag", async () => {
+  const { mpreg } = edgeWith(() => new Response('{"value":1234567890123456789}'), { exactNumber: String });
+  expect(await mpreg.state.flag("a/k", 0)).toBe("1234567890123456789");
 });

@@ -1,13 +1,13 @@
 /** `state.flag`, which answers from the last read of a key and renews that read in the background (CLIENT-7). */
 import { BoundedMap } from "../hub-core/base/bounded-map.ts";
-import { booleanIn } from "../hub-core/base/input/boolean-text.ts";
 import { FLAGS_HEADER, type FlagsNote, MAX_CARRIED_FLAGS } from "../lib/http/carried-flags.ts";
 import { randomUuid } from "../lib/http/random-ids.ts";
 import { within } from "../lib/waits.ts";
 import { outliveRequest, Task, warn } from "./background.ts";
 import { type Problem, ProblemError, problemIn } from "./errors.ts";
 import type { Failover } from "./failover.ts";
-import { type ExactNumber, readJson } from "./numbers.ts";
+import { valueLike } from "./flag-value.ts";
+import type { ExactNumber } from "./numbers.ts";
 import { type Answer, answerOf, keepLasting, lasting } from "./read-cache.ts";
 import { keyParam } from "./state.ts";
 import { steadyNow } from "./steady-clock.ts";
@@ -15,8 +15,9 @@ import { steadyNow } from "./steady-clock.ts";
 export interface FlagMethods {
   /**
    * Returns the last known value of a global key, or `fallback` if the key is absent or could never be read. While hubs
-   * answer, the value is less than a minute old. It waits at most a second, and throws only if the key is invalid or the
-   * permission is missing. With a boolean fallback, a text such as `on` or `False` is returned as a boolean.
+   * answer, the value is less than a minute old. It waits at most 5 s for a first value, and a second for a later one.
+   * It throws only if the key is invalid or the permission is missing. The result has the type of `fallback`, unless
+   * that is null. For example, a boolean flag reads `on` as true, and `disabled` as its fallback.
    * @example if (await mpreg.state.flag("shop/flags/closed", false)) return backSoon();
    */
   flag<T>(key: string, fallback: T): Promise<T>;
@@ -40,7 +41,7 @@ const WAIT_MS = 900;
 const SHORT_WAIT_MS = 20;
 /** After a read has failed, no call waits `WAIT_MS` for this long. */
 const OUTAGE_MS = 30_000;
-/** Longer than an edge without a copy waits for hubs. */
+/** Longer than an edge without a copy waits for hubs. The first call waits this long, because a fallback may be wrong. */
 const ATTEMPT_MS = 5_000;
 
 /** The body of a flag, or that of a key from an older edge. */
@@ -57,6 +58,7 @@ interface Known extends Answer {
   readonly latest: number;
   readonly isFromCopy: boolean;
   readonly version: number | undefined;
+  readonly exists: boolean;
 }
 
 interface Flag {
@@ -73,6 +75,7 @@ interface Flag {
   /** When the last such visit that has ended began, if it brought the flag. */
   carriedAt: number;
   hasWarned?: boolean;
+  hasWarnedOfType?: boolean;
 }
 
 export function flagReader(
@@ -85,7 +88,7 @@ export function flagReader(
   const wanted = new BoundedMap<string, Flag>(MAX_CARRIED_FLAGS);
   const read: FlagMethods["flag"] = async (key, fallback) => {
     const name = keyParam(key).key;
-    const deadline = steadyNow() + WAIT_MS;
+    const startedAt = steadyNow();
     // Only a token function can hang, and the read reports its error.
     const named = await within(
       !edges.hasTokenFunction ? Infinity : caller ? SHORT_WAIT_MS : WAIT_MS,
@@ -98,6 +101,11 @@ export function flagReader(
     const isLocal = edges.isBound && flag.known?.isFromCopy !== false;
     const mustWait = needsRead(flag);
     const now = steadyNow();
+    // Without this, a program that reads several flags would wait for a hanging edge once for each.
+    const outageId = `${caller} flags`;
+    const isFirst = !flag.known && flag.failedAt === -Infinity;
+    const isPatient = isFirst && now - (lasting<number>(outageId) ?? -Infinity) >= OUTAGE_MS;
+    const deadline = startedAt + (isPatient ? ATTEMPT_MS : WAIT_MS);
     // A flag that is read rarely or only once would be renewed for nobody.
     if (isLocal && now - flag.answeredAt < MAX_UNRENEWED_MS && now - flag.namedAt >= RENEW_LOCAL_MS)
       wanted.set(key, flag);
@@ -113,10 +121,13 @@ export function flagReader(
       break;
     }
     if (flag.refusal) throw new ProblemError(flag.refusal);
-    const body = flag.known?.status === 200 ? (readJson(flag.known.text, exactNumber) as Body) : null;
-    const value = body && body.exists !== false ? body.value : fallback;
-    // JavaScript counts the text "off" as true.
-    return (typeof fallback === "boolean" && typeof value === "string" ? (booleanIn(value) ?? value) : value) as never;
+    if (mustWait && !flag.known) keepLasting(outageId, steadyNow(), undefined);
+    if (!flag.known?.exists) return fallback;
+    const value = valueLike(fallback, flag.known.text, exactNumber);
+    if (value === undefined && !flag.hasWarnedOfType)
+      warn(`the flag ${key} has its fallback`, "its value has another type. To accept any, use the fallback null");
+    flag.hasWarnedOfType ||= value === undefined;
+    return (value === undefined ? fallback : value) as never;
   };
   return { flag: read, carry: (visit) => (wanted.size > 0 ? carry(wanted, visit) : visit()) };
 }
@@ -199,7 +210,7 @@ function receive(flag: Flag, answer: Answer, sentAt: number): void {
     }
     if (problem.code !== "key_unknown") throw new ProblemError(problem);
   }
-  const { data_age_ms: ageMs, version, value } = JSON.parse(answer.text) as Body;
+  const { data_age_ms: ageMs, version, value, exists } = JSON.parse(answer.text) as Body;
   if (answer.status === 200 && value === undefined) throw new ProblemError(problemIn(answer));
   const known: Known = {
     ...answer,
@@ -207,6 +218,7 @@ function receive(flag: Flag, answer: Answer, sentAt: number): void {
     latest: now - (ageMs ?? 0),
     isFromCopy: typeof ageMs === "number",
     version: typeof version === "number" ? version : undefined,
+    exists: answer.status === 200 && exists !== false,
   };
   if (!flag.known || isNewer(known, flag.known)) flag.known = known;
   flag.refusal = undefined;

@@ -31,12 +31,13 @@ test.each<[string, (value: never) => unknown, string]>([
   [`{"old":${A}}`, (v: { old: number }) => ({ new: v.old }), `{"new":${A}}`],
   [`{"a":{"b":${A}}}`, (v) => structuredClone(v), `{"a":{"b":${A}}}`],
 ])("an update of %s keeps the digits that it passes through", async (stored, change, written) => {
-  expect([await updated(stored, change), await updated(stored, change, exact)]).toEqual([written, written]);
+  for (const exactNumber of [undefined, Number, exact])
+    expect(await updated(stored, change, exactNumber)).toBe(written);
 });
 
-test("an update that moves numbers which it cannot tell apart fails, unless exactNumber tells them apart", async () => {
+test("an update that moves numbers which it cannot tell apart fails, which needs an exactNumber that rounds", async () => {
   const shift = (ids: unknown[]) => ids.shift() && ids;
-  await expect(updated(`[${A},${B}]`, shift)).rejects.toThrow("exactNumber");
-  expect(await updated(`[${A},${B}]`, shift, exact)).toBe(`[${B}]`);
-  expect(await updated(B, (id: bigint) => id + 1n, exact)).toBe(A);
+  await expect(updated(`[${A},${B}]`, shift, Number)).rejects.toThrow("exactNumber");
+  expect(await updated(`[${A},${B}]`, shift)).toBe(`[${B}]`);
+  expect(await updated(B, (id: bigint) => id + 1n)).toBe(A);
 });

@@ -1,6 +1,6 @@
 /** Lets `state.update` write each number that its function has passed through with the digits that were stored. */
 import { randomUuid } from "../lib/http/random-ids.ts";
-import { readJson } from "./numbers.ts";
+import { readJson, writeJson } from "./numbers.ts";
 
 type Holder = Record<string, unknown>;
 
@@ -53,7 +53,7 @@ export function printerFor(entry: { readonly value: unknown } | undefined, text:
       throw new RangeError(
         `state.update has written nothing, because several stored values are read as ${value}: set exactNumber to a function that tells them apart`,
       );
-    return typeof value === "bigint" ? String(value) : undefined;
+    return undefined;
   };
 
   return (changed) => {
@@ -62,14 +62,12 @@ export function printerFor(entry: { readonly value: unknown } | undefined, text:
       if (Array.isArray(holder) && Object.keys(before).some((i) => (holder as Holder)[i] !== before[i]))
         stored.delete(holder);
     const fields = new Map<unknown, string>();
-    const printed = JSON.stringify(changed, function (this: Holder, name, value: unknown) {
-      const parent = fields.get(this);
-      const field = parent === undefined ? "" : fieldOf(parent, this, name);
+    return writeJson(changed, (holder, name, value) => {
+      const parent = fields.get(holder);
+      const field = parent === undefined ? "" : fieldOf(parent, holder, name);
       if (typeof value === "object") fields.set(value, field);
-      const digits = digitsOf(this, name, field);
-      return digits === undefined ? value : mark + digits;
+      return digitsOf(holder, name, field);
     });
-    return printed.replace(new RegExp(`"${mark}([^"]+)"`, "g"), "$1");
   };
 }
 

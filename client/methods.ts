@@ -7,7 +7,7 @@ import type { Failover, SendOptions } from "./failover.ts";
 import { type FlagMethods, flagReader } from "./flags.ts";
 import { type IncidentMethods, incidentMethods } from "./incidents.ts";
 import { type LockMethods, lockMethods } from "./locks.ts";
-import { type ExactNumber, readJson } from "./numbers.ts";
+import { type ExactNumber, readJson, writeJson } from "./numbers.ts";
 import { type Answer, answerOf, cachedRead, trackWrite } from "./read-cache.ts";
 import { askRoute, dataCentreHint, type RouteQuestion, toQuery } from "./route.ts";
 import { type ServiceMethods, serviceFetch } from "./service-call.ts";
@@ -22,7 +22,7 @@ import { type WhatIfMethods, whatIfMethods } from "./what-if.ts";
 export interface ValueOptions {
   /**
    * Converts JSON numbers that a JavaScript number cannot represent exactly, such as 1234567890123456789. By default
-   * they are rounded, as in `JSON.parse`.
+   * an integer beyond 2^53 becomes a `bigint`, and a fraction becomes the nearest number. `Number` rounds both.
    * @example (digits) => (/^-?\d+$/.test(digits) ? BigInt(digits) : digits)
    */
   readonly exactNumber?: ExactNumber;
@@ -70,8 +70,23 @@ export function callerOf(edges: Failover, values: ValueOptions): (sending: SendO
       const sent = edges.send(path, withKey(init), sending);
       return init.method === "GET" ? sent : trackWrite(path, init, sent);
     });
-    return async (made) => bodyOf(await answerOf(await made(api)), values) as never;
+    return async (made) => bodyOf(await answerOf(await made(withExactBodies(api))), values) as never;
   };
+}
+
+/** Hono's client prints the option `json` with `JSON.stringify`, which refuses a `bigint` that a read has returned. */
+function withExactBodies<T extends object>(route: T): T {
+  return new Proxy(route, {
+    get(_, name) {
+      const inner: unknown = Reflect.get(route, name);
+      return typeof inner === "function" ? withExactBodies(inner) : inner;
+    },
+    apply(_, self, [input, options]: [{ json?: unknown }?, { init?: RequestInit }?]) {
+      const send = route as (...given: unknown[]) => unknown;
+      if (input?.json === undefined) return Reflect.apply(send, self, [input, options]);
+      return send({ ...input, json: null }, { ...options, init: { body: writeJson(input.json), ...options?.init } });
+    },
+  });
 }
 
 function cachedGetOf(edges: Failover, values: ValueOptions): CachedGet {

@@ -22,6 +22,25 @@ const SETTLED: ReadonlySet<string> = new Set<ErrorCode>([
   "stale",
   "too_many_canaries",
 ]);
+/** With the status 503, these prove that nothing was applied. */
+const UNAPPLIED: ReadonlySet<string> = new Set<ErrorCode>([
+  "backup_incomplete",
+  "catalog_unavailable",
+  "hub_left",
+  "hub_outdated",
+  "hub_starting",
+  "issuer_unreachable",
+  "no_active_cluster",
+  "no_path",
+  "no_quorum",
+  "no_region",
+  "overloaded",
+  "owner_unsettled",
+  "region_removed",
+  "session_unavailable",
+  "too_many_connections",
+  "too_many_links",
+]);
 /** Node error codes which prove that no connection was made, so the request was not sent. */
 const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|CONNECT_TIMEOUT/;
 const GROUP_ROUTES = /^\/api\/(?:state|transactions|leases|consensus)(?:[/?]|$)/;
@@ -88,6 +107,12 @@ export function wasNotSent(error: unknown): boolean {
   const cause = error instanceof Error ? error.cause : undefined;
   if (error instanceof ProxyError || cause instanceof ProxyError) return true;
   return cause instanceof Error && "code" in cause && NOT_CONNECTED.test(String(cause.code));
+}
+
+/** Whether an edge's refusal allows any request to be sent again. The page of a gateway proves nothing. */
+export function wasNotApplied({ status, code, reached }: Problem): boolean {
+  if (status === 429) return code !== "no_edge";
+  return status === 503 && (UNAPPLIED.has(code) || reached === false);
 }
 
 /** Whether the error is transient. */

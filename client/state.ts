@@ -3,6 +3,7 @@ import type { InferRequestType } from "hono/client";
 import { pause } from "../lib/waits.ts";
 import { undefinedOn } from "./errors.ts";
 import { printerFor } from "./kept-digits.ts";
+import { writeJson } from "./numbers.ts";
 import { waitBefore } from "./retry.ts";
 import type { Call, EdgeApi } from "./typed.ts";
 
@@ -148,14 +149,13 @@ export function keyMethods(call: Call, cachedGet?: CachedGet): KeyMethods {
       const { keepLease, lease, ifAbsent, consistency } = options;
       if (keepLease && (lease || ifAbsent || consistency === "eventual"))
         throw new TypeError("keepLease needs an existing strong key: leave out lease, ifAbsent and consistency");
-      if (consistency === "eventual") return write(key, JSON.stringify({ type: "lww", op: "set", value }), options);
-      const body = JSON.stringify(value);
+      if (consistency === "eventual") return write(key, writeJson({ type: "lww", op: "set", value }), options);
+      const body = writeJson(value);
       if (keepLease) return putOnLease(key, body, options);
       const isOwnLock = lease === undefined && options.fence?.replace(/@\d+$/, "") === key;
       return write(key, body, isOwnLock ? { ...options, lease: await leaseOf(key, options) } : options);
     },
-    apply: async (key, operation, options) =>
-      write(key, JSON.stringify(operation), { ...options, consistency: "eventual" }),
+    apply: async (key, operation, options) => write(key, writeJson(operation), { ...options, consistency: "eventual" }),
     update: (key, change, options = {}) =>
       untilWritten<never>(async () => {
         let text = "";

@@ -2,9 +2,11 @@
  * Tracks what the reader of a watch has received, so that it gets each change once across connections. A snapshot
  * reaches the reader as its difference from that (WATCH-5).
  */
+
 import { hash32 } from "../hub-core/base/random.ts";
 import type { KeyList } from "../hub-core/base/wire/key-values.ts";
 import type { Problem } from "./errors.ts";
+import { writeJson } from "./numbers.ts";
 import { scopeOf } from "./state.ts";
 
 const NAME_FIELDS = { hubs: "hub_id", clusters: "cluster_id", state: "key" } as const;
@@ -249,7 +251,7 @@ function versionOf(entry: Entry): number {
 /** A catalog can have 100,000 records, so only their lengths and hashes are kept. */
 function fingerprintOf(entry: Entry): number {
   if (entry.kind === "state") return versionOf(entry);
-  const text = JSON.stringify(entry, (_, value: unknown) => (typeof value === "bigint" ? String(value) : value));
+  const text = writeJson(entry);
   return text.length * 2 ** 32 + hash32(text);
 }
 

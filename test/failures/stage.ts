@@ -304,7 +304,7 @@ export class Stage {
   }
 }
 
-export const readFlag: Job<unknown> = (mpreg) => mpreg.state.flag<unknown>(EDITION, "fallback");
+export const readFlag: Job<unknown> = async (mpreg) => (await mpreg.state.flag(EDITION, null)) ?? "fallback";
 const readBothFlags: Job<unknown> = (mpreg, binding) =>
   Promise.all([mpreg.state.flag("shop/flags/closed", false), readFlag(mpreg, binding)]);
 const use: Act<unknown> = (isolate) => Promise.all([isolate.visit(), isolate.run(readFlag)]);

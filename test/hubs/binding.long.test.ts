@@ -424,9 +424,7 @@ function shopThat(via: string, ...keys: string[]) {
   const visit = async () => {
     await sleep(1_100);
     paths.length = 0;
-    const values = await Promise.all(
-      keys.map((key) => mpreg.state.flag<unknown>(key, "none").catch(({ code }) => code)),
-    );
+    const values = await Promise.all(keys.map((key) => mpreg.state.flag<unknown>(key, null).catch(({ code }) => code)));
     const response = await mpreg.fetch("checkout", new Request("https://shop.example/basket"));
     const seen = `${[...response.headers]} ${await response.text()}`;
     return {
@@ -447,7 +445,7 @@ test("CLIENT-8: visits renew the flags that a binding may read, and neither the 
   await call("eu", "/api/state/shop/carried/digits", headers, { method: "PUT", body: "1234567890123456789" });
   const keys = ["text", "digits", "absent é", "long"].map((name) => `shop/carried/${name}`);
   const { visit } = shopThat("shop", ...keys, "bank/pin");
-  const values = [awkward, 1234567890123456789n, "none", "é".repeat(1_500), "forbidden"];
+  const values = [awkward, 1234567890123456789n, null, "é".repeat(1_500), "forbidden"];
   const flagCalls = ["/api/flags/bank/pin", "/api/flags/shop/carried/long"];
   await expect.poll(visit, { timeout: 30_000 }).toMatchObject({ values, flagCalls, status: 200 });
   expect((await visit()).seen).not.toMatch(/flags|carried/i);

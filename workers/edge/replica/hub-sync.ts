@@ -33,7 +33,7 @@ import { CALL_LOST_MS, EXPIRED_PATIENCE_MS, PATIENCE_MS, Syncer, type SyncerPart
 
 /** The client waits a second for a flag. */
 const FLAG_PATIENCE_MS: DurationMs = 800;
-/** A new isolate's start has taken a part of that time. A later answer would leave the client with its fallback. */
+/** A new isolate's start has taken a part of that time. A client of 0.6.0 then takes its fallback. */
 const FIRST_FLAG_PATIENCE_MS: DurationMs = 700;
 /** The running sync may lack a new flag, and the next one may be full. */
 const FLAG_SYNCS = 3;
@@ -200,6 +200,8 @@ export class HubSync {
     flags.need(key, since, now);
     const waits = [this.#refresh(client, null, true), this.#lease.renew(client)];
     if (waits.some(Boolean)) await within(deadline - Date.now(), Promise.all(waits));
+    // A slow read of the stored copy is the only source while hubs hang.
+    if (!this.#replica.held) await this.#syncer.join(now + EXPIRED_PATIENCE_MS);
     // A sync that began earlier lacks the key.
     for (let syncs = 0; syncs < FLAG_SYNCS && isMissing() && Date.now() < deadline; syncs++)
       await this.#syncForFlag(client, deadline);

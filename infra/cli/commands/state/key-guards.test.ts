@@ -58,7 +58,7 @@ test.each([
   [["shop/flags/closed", "off"], true],
   [["shop/flags/banner", "Sale"], true],
   [["shop/door", "open"], true],
-])("a new flag is guarded if its text seems false, but counts as true: %j", async (args, hasWritten) => {
+])("a new flag is guarded if its text seems false, but is not read as false: %j", async (args, hasWritten) => {
   edge.says = ({ method }) => (method === "GET" ? [404, { status: 404, code: "key_unknown" }] : [201, { key: "k" }]);
   expect(await runGuarded(edge, "state", "put", ...args)).toMatchObject({ hasWritten });
 });

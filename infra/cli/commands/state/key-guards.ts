@@ -41,7 +41,7 @@ export async function guardWrite(
 ): Promise<void> {
   if (!before) {
     if (change.asText || !isFlag(key) || typeof value !== "string" || !seemsFalse(value)) return;
-    const loss = `${key} would hold the text ${value}, which an if counts as true`;
+    const loss = `${key} would hold the text ${value}, for which a boolean flag returns its fallback`;
     return guard([loss], change, "For a switch, write true or false. For a text, add --as-text");
   }
   const { lease } = before;

@@ -46,7 +46,7 @@ test.each([
   [["flags/closed", "true"], "Did you mean shop/flags/closed?"],
   [["shop/flags/closed", "true", "--scope", "eu"], "Did you mean shop/flags/closed with --scope global?"],
   [["shop/flags/dark", "true", "--scope", "eu"], "state.flag reads only global keys"],
-  [["shop/flags/dark", "whatever"], "holds a text, which an if counts as true"],
+  [["shop/flags/dark", "whatever"], "holds a text, for which a boolean flag returns its fallback"],
   [["shop/visits", '{"type":"counter","op":"increment"}'], "An operation needs --consistency eventual"],
 ])("the new key %j is written, with a hint", async (args, hint) => {
   const written = await runGuarded(edge, "state", "put", ...args);

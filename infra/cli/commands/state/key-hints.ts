@@ -71,7 +71,9 @@ export async function warnOfNewKey(target: Target, key: string, value: unknown, 
   if (!similar && storeOf(place).startsWith("region:"))
     progress(`warning: state.flag reads only global keys, so it does not see this ${key}.`);
   if (typeof value === "string" && value !== "" && booleanIn(value) === undefined)
-    progress(`note: ${key} holds a text, which an if counts as true. For a switch, write true or false.`);
+    progress(
+      `note: ${key} holds a text, for which a boolean flag returns its fallback. For a switch, write true or false.`,
+    );
 }
 
 function storeOf({ scope = "global", consistency }: Place): string {
