@@ -42,7 +42,8 @@ test("service discovery lists edges, hubs and clusters with their metrics paths"
   expect(others).toEqual([]);
   expect(found?.targets).toEqual(["paris.example.com:8443"]);
   expect(found?.labels).toMatchObject({ __scheme__: "https", __metrics_path__: "/shop/metrics", cluster: "paris-1" });
-  expect(await find("")).toEqual(expect.arrayContaining([anEdge, aHub, found]));
+  // Prometheus sends its token to every target.
+  expect(await find("")).toEqual([anEdge]);
 });
 
 test("an unknown target kind is 400, and discovery requires a token", async () => {

@@ -19,8 +19,9 @@ const getTargets = createRoute({
   method: "get",
   path: "/sd/prometheus",
   tags: ["Health"],
-  summary: "List edges, hubs and clusters for Prometheus HTTP service discovery",
-  description: "An edge serves the metrics of all its hubs, so scrape either `kind=edge` or `kind=hub`, not both.",
+  summary: "List edges, hubs or clusters for Prometheus HTTP service discovery",
+  description:
+    "The default `kind` is `edge`. An edge serves the metrics of all its hubs. Scrape `kind=cluster` in a job without an MPREG token, because Prometheus sends a job's token to every target.",
   middleware: requires("viewer"),
   request: { query: z.object({ kind: choice(TARGET_KINDS).optional() }) },
   responses: {
@@ -41,28 +42,25 @@ const getTargets = createRoute({
 export const discoveryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(
   getTargets,
   async (c) => {
-    const { kind } = c.req.valid("query");
+    // A list has only one kind, because Prometheus sends the job's token to every target.
+    const { kind = "edge" } = c.req.valid("query");
     // The configured edges are listed even if no hub answers, so check for revocation explicitly.
     const revoked = kind === "edge" ? await refusalOfRevoked(c) : null;
     if (revoked) return revoked;
-    const groups: TargetGroup[] = [];
-    if (kind !== "cluster") {
-      const reply = await findHubs(c);
-      if (!reply.ok) return sendProblem(c, reply.problem);
-      if (kind !== "hub") groups.push(...edges(reply.value));
-      if (kind !== "edge") groups.push(...hubs(reply.value));
-    }
-    if (kind === undefined || kind === "cluster") {
-      const reply = await clusters(c);
-      if (!reply.ok) return sendProblem(c, reply.problem);
-      groups.push(...reply.value);
-    }
+    const groups = await targetsOf(c, kind);
+    if (!groups.ok) return sendProblem(c, groups.problem);
     return c.json(
-      groups.map(({ targets, labels }) => ({ targets: [...targets], labels: { ...labels } })),
+      groups.value.map(({ targets, labels }) => ({ targets: [...targets], labels: { ...labels } })),
       200,
     );
   },
 );
+
+async function targetsOf(c: HubContext, kind: TargetKind): Promise<Reply<TargetGroup[]>> {
+  if (kind === "cluster") return clusters(c);
+  const found = await findHubs(c);
+  return found.ok ? answered(kind === "edge" ? edges(found.value) : hubs(found.value)) : found;
+}
 
 interface FoundHub extends Pick<AnswerTo<"registry-status">["hubs"][number], "hub_id" | "tier" | "region"> {
   readonly hasLeft: boolean;
