@@ -1,4 +1,4 @@
-import { chmod, mkdir, mkdtemp, rm, stat, writeFile } from "node:fs/promises";
+import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
@@ -72,4 +72,12 @@ test("a file that cannot be written is named and stays as it was; one that would
 test("an endless stream is refused at the limit for text files", async () => {
   const endless: Readable = new Readable({ read: () => endless.push(Buffer.alloc(1_048_576, "a")) });
   expect(await refusal(readText("input", endless))).toBe("input: the text exceeds the limit of 16777216 bytes");
+});
+
+test("a state directory hides itself from git, unless it is a folder with the user's own files", async () => {
+  const [fresh, earlier, own] = [join(directory, "fresh"), join(directory, ".mpreg"), join(directory, "own")];
+  for (const path of [earlier, own]) await mkdir(join(path, "content"), { recursive: true });
+  for (const path of [fresh, fresh, earlier, own]) await useStateDirectory(path);
+  for (const path of [fresh, earlier]) expect(await readFile(join(path, ".gitignore"), "utf8")).toBe("*\n");
+  expect(await readdir(own)).toEqual(["content"]);
 });

@@ -1,7 +1,7 @@
 /** File helpers that report problems with user-supplied paths as one-line messages. */
 import { createReadStream } from "node:fs";
-import { access, chmod, constants, mkdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
-import { dirname, resolve } from "node:path";
+import { access, chmod, constants, mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { basename, dirname, join, resolve } from "node:path";
 import type { Readable } from "node:stream";
 import { decodeText } from "../../../hub-core/base/input/decode-text.ts";
 import { messageOf } from "../errors.ts";
@@ -62,7 +62,7 @@ async function kindOf(path: string): Promise<"file" | "directory" | "nothing"> {
   }
 }
 
-/** Creates the state directory if necessary and checks that it is writable. */
+/** Creates the state directory if necessary, checks that it is writable, and hides its keys from git. */
 export async function useStateDirectory(stateDir: string): Promise<void> {
   const advice = ": name another with --state-dir";
   await makeDirectory(stateDir, advice);
@@ -71,6 +71,14 @@ export async function useStateDirectory(stateDir: string): Promise<void> {
   } catch (error) {
     throw new UnusablePath(`the directory ${stateDir} cannot be used: ${reasonOf(error)}${advice}`);
   }
+  await hideFromGit(resolve(stateDir));
+}
+
+/** `--state-dir` may also name a folder with the user's own files, which must stay visible. */
+async function hideFromGit(stateDir: string): Promise<void> {
+  const isOurs = basename(stateDir) === ".mpreg" || (stateDir !== resolve() && (await readdir(stateDir)).length === 0);
+  // The file may exist, and a full disk must not stop a server.
+  if (isOurs) await writeFile(join(stateDir, ".gitignore"), "*\n", { flag: "wx" }).catch(() => null);
 }
 
 /** Stops at a wrong file, such as a disk image or an endless device, before it fills the memory. */
