@@ -1,5 +1,6 @@
 /** Deploys regions one at a time, waits for each to be healthy, and stops at the first failure. */
 import { awaitRegion, type RegionAddress, type Wanted } from "../base/rollout/region-health.ts";
+import { endingPreviousKeys } from "./previous-keys.ts";
 import { secretValues } from "./secrets.ts";
 import type { RegionStep } from "./survey.ts";
 import { DEPLOY, type Wrangler, wrangler } from "./wrangler.ts";
@@ -66,7 +67,8 @@ async function deployRegion(region: RegionStep, options: DeployOptions): Promise
   const secrets = secretValues([...new Set([...region.missingSecrets, ...renewSecrets])], env);
   const names = Object.keys(secrets);
   progress(names.length === 0 ? "deploying" : `deploying with ${names.join(", ")}`);
-  await wrangler(options.wrangler, region.id, DEPLOY, secrets);
+  const uploaded = renewSecrets.length > 0 ? await endingPreviousKeys(options.wrangler, region.id, secrets) : secrets;
+  await wrangler(options.wrangler, region.id, DEPLOY, uploaded);
   await options.uploaded(region.id, secrets);
   await options.awaitHost(new URL(region.url).hostname);
   await awaitRegion(region, wanted, {

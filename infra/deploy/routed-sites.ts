@@ -28,6 +28,7 @@ import { PEER_KEY } from "./deployable.ts";
 import { isWildcardHost, needsRecord, type RoutedService } from "./deployable-sites.ts";
 import { awaitName } from "./new-names.ts";
 import { type CopyRecord, eventually, overridesHost, type Proof, unproved, unprovedOf } from "./override-proof.ts";
+import { endingPreviousKeys } from "./previous-keys.ts";
 import { secretValues } from "./secrets.ts";
 import { CHECKS, hasRoutes, renderChecksConfig } from "./site-script.ts";
 import { feedOf, type SiteStep, SitesNotReady } from "./site-step.ts";
@@ -240,7 +241,8 @@ export async function uploadChecks(
       : {};
   const config = join(dirname(script.tool.config), "checks.toml");
   await writeFile(config, renderChecksConfig(script, sharedScriptOf("checks", federation.name), hosts, overrides));
-  await wrangler({ ...script.tool, config }, CHECKS, ["deploy"], keys);
+  const tool = { ...script.tool, config };
+  await wrangler(tool, CHECKS, ["deploy"], setsKey ? await endingPreviousKeys(tool, CHECKS, keys) : keys);
 }
 
 /**

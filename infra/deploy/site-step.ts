@@ -7,6 +7,7 @@ import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/ser
 import { feedToken } from "../../lib/http/feed-token.ts";
 import { NO_OVERRIDES, type Overrides } from "../../lib/proxy/overrides.ts";
 import { PEER_KEY } from "./deployable.ts";
+import { endingPreviousKeys } from "./previous-keys.ts";
 import { secretValues } from "./secrets.ts";
 import { type DeployedSiteScript, SITES, type SiteScript, writeSiteConfig } from "./site-script.ts";
 import { wrangler } from "./wrangler.ts";
@@ -89,7 +90,7 @@ export async function deploySiteScript(step: SiteStep, federation: Federation, e
       );
   }
   await writeSiteConfig(script, hosts, attach, step.overrides);
-  await wrangler(script.tool, SITES, ["deploy"], setsKey ? keys : {});
+  await wrangler(script.tool, SITES, ["deploy"], setsKey ? await endingPreviousKeys(script.tool, SITES, keys) : {});
 }
 
 export async function askFeed(url: string, peerKeys: readonly string[]): Promise<Response> {

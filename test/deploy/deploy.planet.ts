@@ -85,6 +85,16 @@ test("one region alone, and its secrets anew", async () => {
   expect(JSON.parse(calls.at(-1)?.input ?? "")).toEqual(KEYS);
 });
 
+test("--renew-secrets ends the previous keys that the environment no longer has", async () => {
+  const secrets = Object.keys(KEYS).flatMap((name) => [name, `${name}_PREVIOUS`]);
+  const regions = { ...ALL_OLD, large: { build: "old", secrets } };
+  const kept = { ...KEYS, MPREG_PEER_KEY_PREVIOUS: "the former key of the hubs" };
+  const { code, calls } = await deploy({ regions }, kept, "--yes", "--region", "large", "--renew-secrets");
+  expect([code, did(calls)]).toEqual([0, ["deploy large"]]);
+  const unknown = expect.stringMatching(/^[\da-f]{64}$/);
+  expect(JSON.parse(calls.at(-1)?.input ?? "")).toEqual({ ...kept, JWT_SECRET_KEY_PREVIOUS: unknown });
+});
+
 test("after a rotation, the user's own wrangler command may upload the new key and not the old one", async () => {
   const deployable = await readDeployable(pathOf("topology.yaml"));
   const refusalOf = async (region: string, secrets: object): Promise<string | null> => {

@@ -1,6 +1,7 @@
 /** The part of `mpreg deploy` that concerns the gateway. It comes first, because the other scripts have a binding to it. */
 import { PEER_KEY } from "../../../deploy/deployable.ts";
 import { deployedGateway, type GatewayScript, prepareGateway, TUNNELS } from "../../../deploy/gateway-script.ts";
+import { endingPreviousKeys } from "../../../deploy/previous-keys.ts";
 import { secretValues } from "../../../deploy/secrets.ts";
 import { uploadSize } from "../../../deploy/upload-size.ts";
 import { DEPLOY, wrangler } from "../../../deploy/wrangler.ts";
@@ -47,7 +48,8 @@ export function gatewayChange({ script, isNew }: GatewayStep): string {
 export async function deployGateway({ script, setsKey }: GatewayStep): Promise<GatewayReport> {
   const { name, url, build, tool } = script;
   step(`${name}: deploying`);
-  await wrangler(tool, TUNNELS, DEPLOY, setsKey ? secretValues([PEER_KEY], process.env) : {});
+  const keys = setsKey ? secretValues([PEER_KEY], process.env) : {};
+  await wrangler(tool, TUNNELS, DEPLOY, await endingPreviousKeys(tool, TUNNELS, keys));
   endSteps();
   progress(`the gateway ${name} runs build ${build}`);
   return { script: name, url, build };
