@@ -12,7 +12,7 @@ import type { Awaitable } from "../../base/awaitable.ts";
 import type { ApiRequest } from "../hub-client/index.ts";
 import { type Declared, permissionOf } from "./auth/index.ts";
 import type { Call, EdgeEnv } from "./edge-env.ts";
-import { type Check, invalidInput, jsonOfRequest, refusal, sendProblem } from "./http/index.ts";
+import { type Check, invalidInput, jsonOfRequest, refusal, sendProblem, unknownParameter } from "./http/index.ts";
 
 interface JsonBody {
   readonly required: boolean;
@@ -76,6 +76,8 @@ export async function perform(operation: Operation, c: Call, params: object, jso
   }
   const input: Parts = {};
   const { query, params: path, headers, body } = route.request ?? {};
+  const unknown = unknownParameter(route.method, c.req.url, query);
+  if (unknown) return refusal(unknown);
   // This is the order of Hono's validators, which the other routes use.
   const invalid =
     (query && parse(input, "query", query, queryIn(c.req.url))) ??

@@ -35,3 +35,4 @@ export { defect, type HttpProblem, problemHeaders, refusal, sendProblem } from "
 export { exceededLimit, fitsUtf8, requestLimits } from "./request-limits.ts";
 export { secure, securityHeaders, usualHeaders } from "./security-headers.ts";
 export { type ForClients, jsonOf } from "./typed-answer.ts";
+export { unknownParameter } from "./unknown-parameter.ts";
