@@ -2,7 +2,13 @@
 import { coordinatesLabel, writtenCoordinates } from "../../hub-core/base/input/written-coordinates.ts";
 import type { MeasuredPath, OwnPaths } from "../../hub-core/catalog/routing/evidence.ts";
 import type { Position, RouteQuestion } from "../../hub-core/catalog/routing/index.ts";
-import { constraintsIn, ignoredAmong, ROUTE_PARAMETERS, readRouteQuery } from "../../lib/http/route-query.ts";
+import {
+  constraintsIn,
+  ignoredAmong,
+  misspeltFilter,
+  ROUTE_PARAMETERS,
+  readRouteQuery,
+} from "../../lib/http/route-query.ts";
 import type { RouteQuery } from "../route.ts";
 
 export interface Question {
@@ -21,12 +27,13 @@ export const isId = (text: string): boolean => ROUTE_PARAMETERS.service.read(tex
 
 export function readQuestion(given: RouteQuery, own?: OwnPaths): Question | null {
   const query = readRouteQuery(Object.entries(given));
-  if (Array.isArray(query)) return null;
+  const ignored = ignoredAmong(Object.keys(given));
+  if (Array.isArray(query) || misspeltFilter(ignored)) return null;
   const { lat, lon, from = null, measured = [] } = query;
   return {
     constraints: { ...constraintsIn(query), own },
     measured,
-    ignored: ignoredAmong(Object.keys(given)),
+    ignored,
     ...(lat !== undefined && lon !== undefined
       ? { position: { latitude: lat, longitude: lon, source: "query" }, from: null }
       : readPlace(from)),

@@ -260,13 +260,24 @@ test("ROUTE-6: the edge and a local router find every tag that a registration ac
 });
 
 test("ROUTE-39: the edge and a local router name the parameters that they do not know", async () => {
-  const misspelt = { ...API, verison: "2", Tags: "gpu" };
-  const named = { ignored_parameters: ["verison", "Tags"] };
+  const unknown = { ...API, ts: "2", session: "a" };
+  const named = { ignored_parameters: ["ts", "session"] };
   for (const mpreg of [connect({ edges: edge.edges, transport: "http" }), await client()]) {
     expect(await mpreg.route(API)).not.toHaveProperty("ignored_parameters");
-    expect(await mpreg.route(misspelt)).toMatchObject(named);
-    await expect(mpreg.route({ ...misspelt, version: "9" })).rejects.toMatchObject({ problem: named });
+    expect(await mpreg.route(unknown)).toMatchObject(named);
+    await expect(mpreg.route({ ...unknown, version: "9" })).rejects.toMatchObject({ problem: named });
   }
+});
+
+test.each([
+  ["jurisdicton", "jurisdiction"],
+  ["verison", "version"],
+  ["Tags", "tags"],
+  ["maxAgeMs", "max_age_ms"],
+])("ROUTE-39: the edge and a local router refuse the misspelt filter %s", async (typed, meant) => {
+  const problem = { status: 400, detail: `query.${typed}: is unknown. Did you mean ${meant}?` };
+  for (const mpreg of [connect({ edges: edge.edges, transport: "http" }), await client()])
+    await expect(mpreg.route({ ...API, [typed]: "2" })).rejects.toMatchObject({ problem });
 });
 
 test("CONFIG-18: a local router tells an airport code from a name, as the edge does", async () => {

@@ -3,6 +3,7 @@
  * router from its caller. The rules use no schema library, because loading one takes longer than a first route.
  */
 import { byLabel } from "../../hub-core/base/cluster-labels.ts";
+import { editDistance } from "../../hub-core/base/config/edit-distance.ts";
 import { ID, optionNamed, TAG } from "../../hub-core/base/input/names.ts";
 import { versionMatcher } from "../../hub-core/base/input/version-range.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
@@ -173,4 +174,24 @@ export function ignoredAmong(names: Iterable<string>): string[] {
 export function ignoredIn(url: string): string[] | null {
   const names = MAY_HAVE_UNKNOWN.test(url) ? ignoredAmong(new URL(url).searchParams.keys()) : [];
   return names.length > 0 ? names : null;
+}
+
+const FILTERS = [
+  "tags",
+  "version",
+  "namespace",
+  ...Object.keys(byLabel(() => null)),
+  "exclude",
+  "sticky",
+  "max_age_ms",
+];
+const lettersOf = (name: string): string => name.toLowerCase().replace(/[-_]/g, "");
+
+/** Finds an unknown parameter that is one typo away from a filter. Without that filter, a route would be wrong. */
+export function misspeltFilter(ignored: readonly string[]): { readonly path: string; readonly message: string } | null {
+  for (const name of ignored) {
+    const meant = FILTERS.find((filter) => editDistance(lettersOf(name), lettersOf(filter)) <= 1);
+    if (meant) return { path: `query.${name}`, message: `is unknown. Did you mean ${meant}?` };
+  }
+  return null;
 }

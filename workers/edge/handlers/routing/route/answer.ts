@@ -4,8 +4,9 @@ import { impliedNamespace } from "../../../../../hub-core/base/namespaces.ts";
 import { answered, type Reply, refused } from "../../../../../hub-core/base/problem.ts";
 import { ownPaths } from "../../../../../hub-core/catalog/routing/evidence.ts";
 import { partOf, type RouteQuestion } from "../../../../../hub-core/catalog/routing/index.ts";
+import { invalid } from "../../../../../lib/http/problem.ts";
 import { randomUuid } from "../../../../../lib/http/random-ids.ts";
-import { constraintsIn, ignoredIn, type RouteQuery } from "../../../../../lib/http/route-query.ts";
+import { constraintsIn, ignoredIn, misspeltFilter, type RouteQuery } from "../../../../../lib/http/route-query.ts";
 import { type Awaitable, andThen } from "../../../../base/awaitable.ts";
 import { clientPosition, withPlaceTaken } from "../../../../base/position/index.ts";
 import { opens } from "../../../filters/auth/index.ts";
@@ -20,6 +21,8 @@ export function answerRoute(c: Call, query: RouteQuery): Awaitable<Reply<Decisio
   const found = clientPosition(query, () => c.env.network, c.env.findPlace);
   if (!found.ok) return found;
   const ignored = ignoredIn(c.req.url);
+  const misspelt = ignored && misspeltFilter(ignored);
+  if (misspelt) return { ok: false, problem: invalid([misspelt]) };
   return andThen(decisionOf(c, questionOf(query, found.position, c.env)), (reply) => {
     c.header("server-timing", `hub;dur=${Date.now() - startedAt}`);
     if (!reply.ok) {
