@@ -64,7 +64,9 @@ export interface Sent {
 export function mayRepeat({ method, path, headers, body, isForwarded }: Sent): boolean {
   if (body instanceof ReadableStream || (isForwarded && !isRead(method))) return false;
   if (path.startsWith("/api/state/") && method !== "GET" && path.includes("consistency=eventual")) return false;
-  return IDEMPOTENT.has(method) || headers.has("idempotency-key");
+  // A service may have applied its PUT or DELETE, and a repeat could overwrite newer data at another cluster.
+  const isIdempotent = path.startsWith("/proxy/") ? isRead(method) : IDEMPOTENT.has(method);
+  return isIdempotent || headers.has("idempotency-key");
 }
 
 /**

@@ -192,6 +192,16 @@ test("a program's own PUT is not repeated after Cloudflare's 524", async () => {
   expect([(await mpreg.fetch("shop", "/", { method: "PUT" })).status, sent.length]).toEqual([524, 1]);
 });
 
+test.each([
+  ["PUT", {}, 1],
+  ["DELETE", {}, 1],
+  ["PUT", { "idempotency-key": "ours" }, 2],
+])("after a broken connection, a program's own %s with %j has been sent %d times", async (method, headers, times) => {
+  const { sent, mpreg } = edgesThat(new Error("Network connection lost."));
+  await mpreg.fetch("shop", "/", { method, headers }).catch(String);
+  expect(sent).toHaveLength(times);
+});
+
 test("a forwarded stream times out once it has ended", async () => {
   const body = new ReadableStream({ start: (stream) => void setTimeout(() => stream.close(), 20) });
   const fetch = (_: string, { signal }: RequestInit) =>
