@@ -1,9 +1,13 @@
 import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
 import { parseClusterFile } from "../../hub-core/services/files/cluster-file.ts";
-import { failureOf } from "./promotion.ts";
+import { listen } from "../base/runtime/listen.ts";
+import type { AgentContext } from "./part.ts";
+import { failureOf, Promotions } from "./promotion.ts";
 
 const NEVER = new AbortController().signal;
 const NODE = process.execPath;
@@ -40,4 +44,30 @@ test("a command succeeds although a process that it has started keeps its output
 test("commands that fail at the same time each report their output", async () => {
   const failures = Array.from({ length: 20 }, () => failureOf("echo why; exit 3", {}, Infinity, NEVER));
   expect(new Set(await Promise.all(failures))).toEqual(new Set(["the command ended with status 3: why"]));
+});
+
+test("the output of a failed command goes to the agent's log, and not to the hubs", async () => {
+  const change = { to: "a", phase: "promoting", attempt: 1 };
+  const active = { service: "web", epoch: 2, change, promotion: { type: "agent", timeout_ms: 60_000 } };
+  const stopping = new AbortController();
+  const reports: string[] = [];
+  const edge = createServer(async (request, response) => {
+    if (request.method === "POST") reports.push(await text(request));
+    response.end(JSON.stringify({ services: [active], poll_ms: 10 }));
+  });
+  onTestFinished(() => void edge.close());
+  const edges = [`http://127.0.0.1:${await listen(edge, 0)}`];
+  const services = [{ name: "web", promote: "echo postgres://app:hunter2@db; exit 3" }];
+  const file = parseClusterFile(JSON.stringify({ cluster: { id: "a", endpoints: edges }, services }), {});
+  if (!file.ok) throw new Error("the file is invalid");
+  const logged: string[] = [];
+  const log = (_: string, line: string): void => void logged.push(line);
+  const context = { edges, token: async () => null, stop: stopping.signal, log } as unknown as AgentContext;
+  const running = new Promotions(context, file.value, context).run();
+  await expect.poll(() => reports, { timeout: 20_000 }).toHaveLength(1);
+  stopping.abort();
+  await running;
+  expect(reports[0]).toContain("the command ended with status 3");
+  expect(reports[0]).not.toContain("hunter2");
+  expect(logged.join()).toContain("hunter2");
 });

@@ -24,8 +24,10 @@ const EDGE_TIMEOUT_MS: DurationMs = 1_500;
 const RETRY_MS: DurationMs = 1_000;
 /** The time between SIGTERM and SIGKILL. */
 const GRACE_MS: DurationMs = 1_000;
-/** The length of the output's end that a failure reports. With the reason, it must fit into the 300 that hubs keep. */
+/** The length of the output's end that the agent logs after a failure. */
 const TAIL_CHARS = 240;
+/** Matches the output in a result of `failureOf`. */
+const OUTPUT = /(?<=^the command [^:]*): .*/s;
 
 export class Promotions implements AgentPart {
   readonly isReady = true;
@@ -126,7 +128,8 @@ export class Promotions implements AgentPart {
       cluster_id: to,
       epoch,
       attempt,
-      error,
+      // Every viewer can read the report, and the output may contain a password.
+      error: error?.replace(OUTPUT, ". The agent's log has its output") ?? null,
     }).catch((fault: unknown) =>
       log("promotion_unreported", `the hubs did not take the result: ${reasonOf(fault)}`, { service }),
     );

@@ -136,12 +136,12 @@ test("the former primary is shown, and cannot be promoted until it is readmitted
   expect(await printed("audit", "--action", "service.readmit")).toContain(`default/orders → ${DUBLIN}`);
 });
 
-test("after a crash, traffic moves only when the promotion has succeeded, and a failed one shows its output", async () => {
+test("after a crash, traffic moves only when the promotion has succeeded, and a failed one shows its status", async () => {
   await writeFile(inState("obstacle"), "the standby is 3 GB behind\n");
   ashburn.crash();
   await until("the promotion fails", PATIENCE_MS, async () => (await activeOf(planet)).change?.error);
   expect((await planet.mpreg("sites")).stdout.replace(/\s+/g, " ")).toContain(
-    "the command ended with status 1: the standby is 3 GB behind",
+    "the command ended with status 1. The agent's log has its output",
   );
   expect(await write(entrances.site as Entrance)).toBe("503");
   expect(history()).toHaveLength(2);

@@ -156,7 +156,7 @@ export const activeRoutes = newRoutes()
     return sendReply(c, ask(c, { kind: "active-report", ...report }, { idempotencyKey: writeKey(c) }));
   });
 
-/** The text comes from a command's output, and goes to terminals and chats. */
+/** The text may come from a script's output, and goes to terminals and chats. */
 function oneLine(text: string): string {
   const characters = [...text.replace(/[\s\p{Cc}\p{Cf}\p{Cs}]+/gu, " ").trim()];
   return characters.slice(0, MAX_ERROR_CHARACTERS).join("") || "the command failed";
