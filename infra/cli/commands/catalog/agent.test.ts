@@ -17,12 +17,13 @@ async function runAgent(token: string | Buffer, edge: string, services: object[]
   await writeFile(file, token);
   const cluster = { id: "a", endpoints: ["http://127.0.0.1:1"] };
   await writeFile(config, JSON.stringify({ cluster, services, edges: [edge], token_file: file }));
-  vi.stubEnv("MPREG_TOKEN", undefined);
+  // The file can be renewed, so it must win over the variable.
+  vi.stubEnv("MPREG_TOKEN", "eyJ.e30.b2xk");
   const args = ["agent", "--config", config];
   return (await programFor(args)).parseAsync(args, { from: "user" });
 }
 
-test("a token that PowerShell wrote to a file is sent as it is meant", async () => {
+test("the token of token_file is sent instead of MPREG_TOKEN, also if PowerShell wrote the file", async () => {
   const seen: (string | undefined)[] = [];
   const server = createServer((request, response) => {
     seen.push(request.headers.authorization);

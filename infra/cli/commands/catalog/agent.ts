@@ -153,7 +153,7 @@ export async function runAgent(
   const token = await context.token();
   if (file) await guardTakeover({ url: context.edges[0] as string, token }, file, options);
   await prepare?.();
-  const isFixed = options.tokenFile === undefined && Boolean(options.token ?? file?.token);
+  const isFixed = !tokenFileOf(file, options) && Boolean(options.token ?? file?.token);
   const hasMany = options.consul !== undefined || options.kubernetes !== undefined;
   const cluster = hasMany ? "PATTERN" : (file?.clusterId ?? null);
   agent = file && new Agent({ ...context, file });
@@ -262,7 +262,7 @@ function tokenOf(
   options: AgentCommandOptions,
   hasNamedEdges: boolean,
 ): AgentContext["token"] {
-  const tokenFile = options.tokenFile ?? (options.token === undefined ? file?.tokenFile : null);
+  const tokenFile = tokenFileOf(file, options);
   if (tokenFile) return async () => tokenIn(await readText(tokenFile), tokenFile);
   const token = options.token ?? file?.token ?? null;
   if (token !== null || hasNamedEdges) return async () => token;
@@ -275,6 +275,12 @@ function tokenOf(
       last = (await resolveTarget(options, role)).token;
     return last;
   };
+}
+
+/** `--token` overrides the key `token_file`. `MPREG_TOKEN` does not, because the renewed token would never be used. */
+function tokenFileOf(file: ClusterFile | null, { tokenFile, token }: AgentCommandOptions): string | undefined {
+  const isFlag = token !== undefined && !process.env.MPREG_TOKEN?.includes(token);
+  return tokenFile ?? (isFlag ? undefined : (file?.tokenFile ?? undefined));
 }
 
 function tokenIn(text: string, file: string): string {
