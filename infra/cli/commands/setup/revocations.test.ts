@@ -5,12 +5,22 @@ import { runGuarded } from "../guarded.test-helper.ts";
 
 const edge = testEdge();
 
+const REVOKED_AT = "2001-01-01T00:00:00.000Z";
+
 test.each([
-  [{}, "All hubs and edges enforce this now"],
-  [{ may_route_until: "2027-01-01T00:00:16.000Z" }, "flags may still work until 2027-01-01T00:00:16.000Z"],
-])("token revoke explains the answer %j", async (more, text) => {
-  edge.says = () => [201, { subject: "ada", ...more }];
-  expect((await edge.run("token", "revoke", "--subject", "ada")).out).toContain(text);
+  ["no longer than the edge's answer", {}, ""],
+  ["until edges stop routing, whatever its own clock shows", { may_route_until: "2001-01-01T00:00:00.900Z" }, "1 s"],
+])("token revoke waits %s", async (_, more, wait) => {
+  edge.says = () => [201, { token_id: "1", revoked_at: REVOKED_AT, ...more }];
+  const { out, messages } = await runGuarded(edge, "token", "revoke", "1");
+  expect(messages).toBe(wait && `the revocation reaches every edge within ${wait}\n`);
+  expect(out).toContain("All hubs and edges enforce this now");
+});
+
+test("token unrevoke waits until every edge accepts the token again", async () => {
+  edge.says = () => [200, { spread_ms: 1 }];
+  const { messages } = await runGuarded(edge, "token", "unrevoke", "--subject", "ada");
+  expect(messages).toBe("the change reaches every edge within 1 s\n");
 });
 
 const tokenOf = (sub: string, iat = 1_000): string => `${new UnsecuredJWT({ sub, iat, jti: "j" }).encode()}c2ln`;

@@ -5,6 +5,8 @@ import type { Revocation } from "../../../../client/answers.ts";
 import { nearestOf } from "../../../../hub-core/base/config/edit-distance.ts";
 import { comparedName, storedName } from "../../../../hub-core/base/input/token-name.ts";
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
+import { REVOCATION_WAIT_MS } from "../../../../hub-core/base/time/edge-pace.ts";
+import type { DurationMs } from "../../../../hub-core/base/types.ts";
 import { isInUse } from "../../../../lib/losses.ts";
 import { callOk, segment, type Target } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
@@ -18,6 +20,7 @@ import { visibleLine } from "../../visible.ts";
 import { lastCopyLosses } from "../catalog/last-copy.ts";
 import { registeredAs } from "../catalog/register-guard.ts";
 import { lookUp } from "../look-up.ts";
+import { awaitSpread, LONGEST_SPREAD_MS, waitOut } from "../spread.ts";
 
 interface RevokeOptions extends TargetOptions, Consent {
   readonly subject?: string;
@@ -58,15 +61,24 @@ async function revoke(token: string | undefined, options: RevokeOptions): Promis
     progress(
       `warning: ${what.token_id} looks like a name, but is read as the id of one token. For all tokens of that name, use --subject ${quoted(what.token_id ?? "")}`,
     );
+  const askedAt = performance.now();
   const revoked = await callOk(target, ({ admin }) => admin.revocations.$post({ header: {}, json: what }));
+  await waitOut("the revocation reaches every edge", routingMsOf(revoked, performance.now() - askedAt));
   const whose =
     revoked.subject === undefined ? `token ${revoked.token_id}` : `all tokens of ${revoked.subject} until now`;
-  const effect = revoked.may_route_until
-    ? `Writes and administration are refused now. Routes, /proxy, DNS and flags may still work until ${revoked.may_route_until}. Hubs and edges that are cut off enforce this only when they are back.`
-    : "All hubs and edges enforce this now, but those that are cut off only when they are back.";
-  const sentence = `revoked: ${whose}. ${effect}`;
+  const sentence = `revoked: ${whose}. All hubs and edges enforce this now, but those that are cut off only when they are back.`;
   print(options.json, revoked, () => (isWhole(token) ? sentence : `${sentence}\n${UNCHECKED}`));
   if (subject !== undefined) await warnOfSimilarSubject(target, subject);
+}
+
+/**
+ * The time for which edges may still route with the token. This machine's clock may be wrong, so it compares only the
+ * edge's times. The edge has waited since `revoked_at`, which is much earlier in the answer to a repeated call.
+ */
+function routingMsOf({ revoked_at, may_route_until }: Revocation, tookMs: DurationMs): DurationMs {
+  if (may_route_until === undefined) return 0;
+  const wholeMs = Date.parse(may_route_until) - Date.parse(revoked_at);
+  return Math.min(wholeMs - Math.min(tookMs, REVOCATION_WAIT_MS), LONGEST_SPREAD_MS);
 }
 
 /** A misspelt name leaves the intended tokens valid. The audit log is the only record of names in use. */
@@ -123,6 +135,7 @@ async function unrevoke(id: string | undefined, options: RevokeOptions): Promise
   } as const;
   const target = await resolveTarget(options, "admin");
   await callOk(target, ({ admin }) => admin.revocations[":kind"][":id"].$delete({ param, header: {} }));
+  await awaitSpread(target);
   print(
     options.json,
     { path: `${param.kind}/${param.id}` },

@@ -26,6 +26,8 @@ test.each([
   const run = { namespace: "default", service: "web", version: "^2", steps: [], every_ms: 1_000, summary: "" };
   edge.says = () => [200, { ...run, state: "stopped", compared: { old: counts, new: counts }, stop_effect }];
   const { out } = await edge.run("canary", "stop", "web");
+  // The claim holds only once every edge knows of the stop.
+  expect(edge.asked.at(-1)?.url.startsWith("/api/traffic/use")).toBe(isClaimed);
   expect([out.includes("no clients"), process.exitCode ?? 0]).toEqual([isClaimed, code]);
 });
 

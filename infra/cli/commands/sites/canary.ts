@@ -13,6 +13,7 @@ import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
 import { lookUp } from "../look-up.ts";
+import { awaitSpread } from "../spread.ts";
 
 interface CanaryOptions extends TargetOptions, Consent {
   readonly namespace?: string;
@@ -98,9 +99,11 @@ async function status(service: string | undefined, options: CanaryOptions): Prom
 
 async function stop(service: string, options: CanaryOptions & { readonly to?: string }): Promise<void> {
   const json = { namespace: options.namespace, version: options.to };
-  const stopped = await callOk(await resolveTarget(options, "operator"), ({ api }) =>
+  const target = await resolveTarget(options, "operator");
+  const stopped = await callOk(target, ({ api }) =>
     api.canaries[":service"].stop.$post({ header: {}, param: { service }, json }),
   );
+  if (stopped.stop_effect === "no_clients") await awaitSpread(target);
   print(options.json, stopped, () => details(stopped));
   if (stopped.stop_effect === "unmatched") process.exitCode = EXIT.failed;
 }

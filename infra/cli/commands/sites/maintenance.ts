@@ -10,6 +10,7 @@ import { endSteps, print, progress, step } from "../../output.ts";
 import { commandNamespace } from "../../project.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { withHint } from "../look-up.ts";
+import { waitOut } from "../spread.ts";
 
 const NOT_A_SITE = "This command closes a site. To take one cluster out of service, use mpreg clusters maintenance";
 const RECHECKS = 10;
@@ -40,8 +41,7 @@ async function turn(on: boolean, typed: string, options: TargetOptions & Consent
     sites.length === 0 || !host.includes(".") ? NOT_A_SITE : undefined,
   );
   // The next line of a script may stop the database.
-  step(`the change reaches every visitor within ${Math.ceil(answer.spread_ms / 1_000)} s`);
-  await sleep(answer.spread_ms);
+  await waitOut("the change reaches every visitor", answer.spread_ms);
   endSteps();
   // A local planet serves its sites at the port of its API.
   const local = host.endsWith(".localhost") ? Object.assign(new URL(target.url), { hostname: host }) : null;
@@ -74,7 +74,7 @@ async function recheck(target: Target, site: SiteList["sites"][number]): Promise
       clusters.flatMap(({ cluster_id, state }) => (state === "critical" ? cluster_id : [])),
     );
     if (failing.length === 0) {
-      // A forgotten drain opens no incident.
+      // A forgotten drain opens an incident only after visitors have got errors.
       for (const { name } of services.filter(({ state }) => state === "down"))
         progress(
           `warning: no cluster serves ${name}, so its visitors still get an error. mpreg sites gives the reasons`,
