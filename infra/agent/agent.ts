@@ -465,7 +465,10 @@ export class Agent implements AgentPart {
       const inFlight = await this.#inFlight();
       const waited = steadyNow() - drainedAt;
       const isEmpty = inFlight === null ? waited >= UNKNOWN_IN_FLIGHT_MS : inFlight === 0;
-      if ((isEmpty && waited >= SETTLE_MS) || steadyNow() >= endsAt) break;
+      const isOver = steadyNow() >= endsAt;
+      if (isOver && inFlight)
+        log("in_flight", `${inFlight} requests are still in flight after agent.drain_timeout`, { inFlight });
+      if ((isEmpty && waited >= SETTLE_MS) || isOver) break;
       if (inFlight && inFlight !== last) log("in_flight", `${inFlight} requests in flight`, { inFlight });
       last = inFlight ?? last;
       await sleep(Math.min(500, file.intervalMs));

@@ -2,6 +2,7 @@
 
 import type { Problem } from "../../hub-core/base/problem.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { UNDER_WAY_EVERY_MS } from "../../hub-core/services/traffic/feed-pace.ts";
 import type { HeaderEditor, HeaderReader } from "../http/request-head.ts";
 import type { Target } from "../proxy/candidates.ts";
 import { isSafe } from "../proxy/decisions.ts";
@@ -102,9 +103,10 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
   /** Runs all phases. */
   carry(): R | Promise<R> {
     const fault = this.#screen();
-    if (fault === null) return this.rules.reportsUnderWay ? this.#reportedUnderWay(forward(this)) : forward(this);
+    if (fault === null) return this.#context.source.reportBusy ? this.#reportedUnderWay(forward(this)) : forward(this);
     const response = this.#door.respondWithError(this.#errorFor(fault, null));
-    void this.count(response, [], 0);
+    // The earlier passes of a real loop count its error. `mpreg verify` and `deploy` feign one to recognise a site.
+    if (fault !== "loop") void this.count(response, [], 0);
     return response;
   }
 
@@ -211,7 +213,12 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
 
   /** Reports the request until its response ends. A stream without an end counts only until it begins. */
   async #reportedUnderWay(pending: Promise<R>): Promise<R> {
-    const stop = healthOf(this.#context.source).reportUnderWay?.() ?? (() => undefined);
+    const report = (): void => {
+      for (const { target } of this.trail.attempts) this.#context.source.reportBusy?.(target.cluster_id);
+      timer = setTimeout(report, UNDER_WAY_EVERY_MS);
+    };
+    let timer = setTimeout(report, UNDER_WAY_EVERY_MS);
+    const stop = (): void => clearTimeout(timer);
     try {
       return await pending;
     } finally {

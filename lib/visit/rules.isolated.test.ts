@@ -91,10 +91,6 @@ function sourceOf(scene: Scene, visit: Visit, reports: string[]): VisitSource {
     keepFresh: () => undefined,
     reportUnreachable: () => undefined,
     reportTrouble: () => undefined,
-    reportUnderWay() {
-      reports.push("under way");
-      return () => void reports.push("done");
-    },
     countBroken: () => void reports.push("broken"),
     givesSamples: true,
     watchesReads: true,
@@ -373,13 +369,6 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
     undefined,
   ],
 
-  reportsUnderWay: [
-    async (rules) => (await carry(rules)).reports.filter((report) => report !== "sample"),
-    ["under way", "done"],
-    [],
-    [],
-    [],
-  ],
   countsBrokenBodies: [
     async (rules) => (await carry(rules, { isBodyCut: true })).reports.includes("broken"),
     true,

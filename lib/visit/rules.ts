@@ -81,10 +81,8 @@ export interface VisitRules<E = unknown> extends PassageRules {
   readonly provenance: ((outcome: Outcome, source: VisitSource) => Record<string, string>) | null;
   readonly errors: (refusal: VisitRefusal) => E;
 
-  // Counting. `reportsUnderWay` and `countsBrokenBodies` need `health` too.
+  // Counting. `countsBrokenBodies` needs `health` too.
 
-  /** Whether a long request is reported until it ends, so that `drain --wait` waits for it. */
-  readonly reportsUnderWay: boolean;
   /** Whether a request with `x-mpreg-position` counts as one whose caller has picked its cluster. */
   readonly positionSteers: boolean;
 }
@@ -119,7 +117,6 @@ export const SITE_RULES: VisitRules<Page> = {
   hidesCloudflareErrors: true,
   passesAnyStatus: true,
 
-  reportsUnderWay: true,
   positionSteers: false,
   countsBrokenBodies: true,
 };
@@ -154,7 +151,6 @@ export const FETCH_RULES: VisitRules<ProblemAnswer> = {
   hidesCloudflareErrors: false,
   passesAnyStatus: false,
 
-  reportsUnderWay: false,
   positionSteers: false,
   countsBrokenBodies: true,
 };
@@ -208,7 +204,6 @@ export const PROXY_RULES: VisitRules<ProblemAnswer> = {
   hidesCloudflareErrors: false,
   passesAnyStatus: false,
 
-  reportsUnderWay: false,
   positionSteers: true,
   countsBrokenBodies: false,
 };

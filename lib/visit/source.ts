@@ -17,7 +17,7 @@ import type { Sampler } from "./sampler.ts";
 /** The hubs' findings, and the outbox of the next report, as an isolate holds them. */
 export interface HubExchange {
   readonly findings: Findings;
-  readonly traffic: Pick<TrafficOutbox, "troubled" | "countBroken" | "hasRoomForSample" | "sample">;
+  readonly traffic: Pick<TrafficOutbox, "troubled" | "countBroken" | "noteBusy" | "hasRoomForSample" | "sample">;
 }
 
 export interface VisitSource {
@@ -45,6 +45,8 @@ export interface VisitSource {
   judged(target: Target, end: AttemptEnd): void;
   /** Reports that the visitor gets an error with `status` instead of a cluster's response. */
   refused?(failure: Failure, status: number, outcome: Outcome | null): void;
+  /** Reports that a long request is still under way at the cluster, so that `drain --wait` waits for it. */
+  reportBusy?(cluster: ClusterId): void;
   /** Adds the request to the traffic figures. */
   count?(status: number, tried: readonly ClusterId[], tookMs: DurationMs): void | Promise<void>;
 }
@@ -89,8 +91,6 @@ export interface HealthSource {
   reportUnreachable(target: Target): void;
   /** Reports the trail if the request has failed, was retried or is slow. */
   reportTrouble(): void;
-  /** Reports the clusters of the trail as busy, until the returned function is called. */
-  reportUnderWay?(): () => void;
   /** Corrects the traffic figures, because the body of a response has failed. */
   countBroken(cluster: ClusterId): void;
   /** False if the request says nothing about an endpoint, because its caller has picked it. */

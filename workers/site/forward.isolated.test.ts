@@ -75,6 +75,14 @@ describe("requests", () => {
     expect((await world.visit("/", { "x-mpreg-hops": "-100" })).status).toBe(508);
     expect(clusterCalls(world)).toHaveLength(3);
   });
+
+  test("the probe with which mpreg verify recognises a site counts as no error", async () => {
+    const world = new World();
+    expect((await world.visit("/", { "x-mpreg-hops": "9" })).status).toBe(508);
+    await world.visit();
+    await world.pass(30_000);
+    expect([...world.region.traffic.all()].map(({ statuses }) => statuses[4])).toEqual([0]);
+  });
 });
 
 describe("choice of a cluster", () => {

@@ -1,7 +1,6 @@
 /** Answers a visit's questions from the follower's catalog, and passes its reports to the follower. */
 
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
-import { UNDER_WAY_EVERY_MS } from "../../hub-core/services/traffic/feed-pace.ts";
 import type { Sample } from "../../hub-core/services/traffic/samples.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import type { AttemptEnd, Outcome } from "../../lib/proxy/failover.ts";
@@ -147,15 +146,9 @@ export class SiteSource implements VisitSource, HealthSource {
     this.#updateSoon(now);
   }
 
-  reportUnderWay(): () => void {
-    const report = (): void => {
-      for (const { target } of this.trail.attempts)
-        this.#follower.traffic.noteBusy(target.cluster_id, this.#catalog.mayBeDrained(target.cluster_id));
-      this.#updateSoon();
-      timer = setTimeout(report, UNDER_WAY_EVERY_MS);
-    };
-    let timer = setTimeout(report, UNDER_WAY_EVERY_MS);
-    return () => clearTimeout(timer);
+  reportBusy(cluster: ClusterId): void {
+    this.#follower.traffic.noteBusy(cluster, this.#catalog.mayBeDrained(cluster));
+    this.#updateSoon();
   }
 
   hasRoomForSample(): boolean {

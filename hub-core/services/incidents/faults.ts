@@ -4,6 +4,7 @@ import { checkFaults } from "../../base/checks/endpoints.ts";
 import type { CatalogView, ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import { addressOf, isHttp, nodeAddressOf } from "../../base/network/endpoint-address.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import { VERIFY_PREFIX } from "../../base/verify-prefix.ts";
 import { type ClusterRecord, isGone } from "../../base/wire/catalog.ts";
 import { decisionsOf, windowsOf } from "../../catalog/registry/index.ts";
 import { byTier } from "../../catalog/view/seniority.ts";
@@ -87,8 +88,7 @@ export function isUnexplained(
   }
   if (servers.length === 0) return true;
   // Without a troubled cluster, the service gets no fault of its own, and only its errors show the outage.
-  const hasFault = !isServed(servers) && hasTrouble;
-  return !hasFault && (serving.lacksRecords || servers.some((server) => server.isHealthy));
+  return isServed(servers) || !hasTrouble;
 }
 
 function isInWindow({ cluster }: Server): boolean {
@@ -121,7 +121,14 @@ export function findFaults(scene: Scene, recorded: readonly Fault[], vanished: r
     );
   }
   const known = new Set(recorded.flatMap((fault) => (fault.end ? [] : subjectOf(fault))));
-  return [...bySubject.values()].filter((fault) => known.has(subjectOf(fault)) || !isPlanned(fault, scene));
+  return [...bySubject.values()].filter(
+    (fault) => !isOfVerify(fault) && (known.has(subjectOf(fault)) || !isPlanned(fault, scene)),
+  );
+}
+
+/** The services of `mpreg verify` have no visitors, and the command reports their failures itself (INC-2). */
+function isOfVerify({ services }: Fault): boolean {
+  return services.length > 0 && services.every((service) => service.startsWith(VERIFY_PREFIX));
 }
 
 /** Combines two findings about one subject. The endpoints of a cluster may fail the visitors of several services. */
@@ -146,6 +153,8 @@ function isPlanned({ kind, namespace, services }: Fault, { isClosed }: Scene): b
  * incident. If that `mustMakeRoom`, a service without visitors counts as removed together with its last cluster.
  */
 export function outcomeOf(fault: Fault, faults: readonly Fault[], scene: Scene, mustMakeRoom: boolean): Outcome | null {
+  // A hub of 0.6.0 has recorded such faults, and nothing else would end them.
+  if (isOfVerify(fault)) return "removed";
   if (OUTSIDE_KINDS.includes(fault.kind))
     return fault.namespace === null ? machineOutcome(fault, scene) : scene.sites.outcomeOf(fault);
   const outcome = outcomeInCatalog(fault, scene);
@@ -384,6 +393,9 @@ function lostQuorum(hubId: HubId, { group, term, have, need, missing }: QuorumAl
 
 function risingErrors(hubId: HubId, alarm: ErrorAlarm, catalog: CatalogView): Found {
   const { namespace, service, clusterId, since, requests, failed } = alarm;
+  const clusters = clusterId === null ? clustersServing(catalog, namespace, service) : [];
+  const isClosed = clusters.length > 0 && !clusters.some((cluster) => isHealthy(cluster, service));
+  const cause = isClosed ? ", and no cluster is in service" : "";
   return {
     ...NOWHERE,
     kind: "errors",
@@ -393,7 +405,7 @@ function risingErrors(hubId: HubId, alarm: ErrorAlarm, catalog: CatalogView): Fo
     clusterId,
     services: [service],
     since,
-    seen: [seenBy(hubId, `at least ${failed} of ${requests} counted requests failed`, catalog)],
+    seen: [seenBy(hubId, `at least ${failed} of ${requests} counted requests failed${cause}`, catalog)],
     // Each hub sees the errors begin at a slightly different time.
     occurrence: Math.floor(since / HOUR_MS),
   };

@@ -156,7 +156,6 @@ test("INC-2: drains, windows, removals and a new cluster's start open nothing", 
   });
   lab.dead.add("job");
   lab.do("east", { kind: "cluster-drain", clusterId: "web-east" });
-  lab.serve(3, "east", { "": 10 });
   lab.do("east", { kind: "cluster-remove", clusterId: "web-east" });
   lab.do("west", { kind: "drain" });
   lab.world.run(2_000);
@@ -1365,6 +1364,53 @@ test("INC-20: a service that vanishes is an outage for the callers of plain /pro
   lab.remove("api-1");
   lab.world.run(12_000);
   expect(lab.outage).toMatchObject({ state: "open", severity: "critical" });
+});
+
+test("INC-3: a drained last copy opens an incident once it fails visitors, and that lasts until it serves them", () => {
+  const lab = new FetchLab();
+  lab.fetch(2, { "api-1": "served" });
+  lab.do("west", { kind: "cluster-drain", clusterId: "api-1" });
+  lab.world.run(15_000);
+  expect(lab.list()).toEqual([]);
+  lab.fetch(8, { "": "failed" });
+  expect(lab.texts).toEqual([expect.stringMatching(/no cluster is in service\)\. Visitors of api get errors/)]);
+  lab.world.run(15_000);
+  expect(lab.list()).toMatchObject([{ state: "open", severity: "critical" }]);
+  lab.do("west", { kind: "cluster-undrain", clusterId: "api-1" });
+  lab.fetch(45, { "api-1": "served" });
+  expect(lab.list()).toMatchObject([{ state: "ended", faults: [{ outcome: "recovered" }] }]);
+});
+
+const OF_VERIFY = "mpreg-verify-5f2c91aa-cluster";
+
+test.each([
+  ["is removed after a request", (lab: FetchLab) => lab.remove(OF_VERIFY)],
+  ["fails its check", (lab: FetchLab) => lab.fail(OF_VERIFY, 5_000)],
+  ["fails its requests", (lab: FetchLab) => lab.fetch(10, { [OF_VERIFY]: "failed" }, { service: OF_VERIFY })],
+])("INC-2: a cluster of mpreg verify that %s opens no incident", (_, end) => {
+  const lab = new FetchLab();
+  lab.add(OF_VERIFY, { services: [{ name: OF_VERIFY }] });
+  lab.fetch(2, { [OF_VERIFY]: "served" }, { service: OF_VERIFY, isVisit: false });
+  end(lab);
+  lab.world.run(12_000);
+  expect([lab.list(), lab.texts]).toEqual([[], []]);
+});
+
+test("INC-2: the incident that mpreg verify of 0.6.0 has left ends by itself", () => {
+  const lab = new FetchLab();
+  lab.add(OF_VERIFY, { services: [{ name: OF_VERIFY }] });
+  lab.fetch(2, { [OF_VERIFY]: "served" }, { service: OF_VERIFY, isVisit: false });
+  const { startsWith } = String.prototype;
+  const ofOlderHub = vi.spyOn(String.prototype, "startsWith").mockImplementation(function (this: string, ...given) {
+    return given[0] !== "mpreg-verify-" && startsWith.apply(this, given);
+  });
+  lab.remove(OF_VERIFY);
+  lab.world.run(12_000);
+  ofOlderHub.mockRestore();
+  expect(lab.list()).toMatchObject([{ state: "open" }]);
+  for (const hub of ["east", "west"]) lab.world.restart(hub);
+  lab.world.run(15_000);
+  expect(lab.list()).toMatchObject([{ state: "ended", faults: [{ outcome: "removed" }] }]);
 });
 
 test("INC-20: the outage of a visited service outlasts an operator's removal of its dead cluster", () => {

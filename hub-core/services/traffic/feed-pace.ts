@@ -6,7 +6,7 @@ import type { DurationMs } from "../../base/types.ts";
 /** The default of `proxy.site_freshness` on Cloudflare, where each call is billed. */
 export const BILLED_FRESHNESS_MS: DurationMs = 15_000;
 
-/** A site's request that takes longer than this is reported as under way, and again after each such time. */
+/** A request that takes longer than this is reported as under way, and again after each such time. */
 export const UNDER_WAY_EVERY_MS: DurationMs = 2_000;
 
 /** `chosenMs` is `proxy.site_freshness`, or null for its default. */

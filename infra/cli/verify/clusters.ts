@@ -13,7 +13,7 @@ export const routing: Check = {
     "Fix failed links first, and remove any cache rule that covers /api/route. mpreg plan --rps shows whether the edges need more hubs.",
   async run(session) {
     const service = `${session.id}-routing`;
-    await register(session, service, { ttl_ms: TTL_MS });
+    await register(session, service);
     const since = Date.now();
     const deciders = [
       ...session.options.edges.map((edge) => ({ name: edge.url, edge })),
@@ -45,7 +45,7 @@ export const cluster: Check = {
       return [
         { status: "skipped", found: "/health needs a token, so it cannot stand for a cluster", advice: this.advice },
       ];
-    const hub = await register(session, id, { health_check: { url: page.href, ...HEALTH_CHECK } });
+    const hub = await register(session, id, { url: page.href, ...HEALTH_CHECK });
     const checked = await session
       .eventually(async () => {
         const param = { id };
@@ -80,10 +80,8 @@ async function isDefaultPageClosed({ options: { clusterUrl, edges } }: Session):
   );
 }
 
-type Liveness = { ttl_ms: number } | { health_check: { url: string } & typeof HEALTH_CHECK };
-
-/** Registers a temporary cluster and returns the id of its owner hub. */
-async function register(session: Session, id: string, liveness: Liveness): Promise<string> {
+/** Registers a cluster that expires even if this process is killed, and returns the id of its owner hub. */
+async function register(session: Session, id: string, check?: { url: string } & typeof HEALTH_CHECK): Promise<string> {
   // Schedule the removal before registering, because a registration can succeed although its response is lost.
   session.removeLater({
     what: `cluster ${id}`,
@@ -99,7 +97,9 @@ async function register(session: Session, id: string, liveness: Liveness): Promi
     coordinates: session.regions[0]?.coordinates ?? { latitude: 0, longitude: 0 },
     endpoints: [{ url: clusterPage(session).origin }],
     services: [{ name: id }],
-    ...liveness,
+    ttl_ms: TTL_MS,
+    deregister_after_ms: TTL_MS,
+    ...(check && { health_check: check }),
   };
   return (await session.call(({ api }) => api.clusters.$post({ header: {}, json }))).hub_id;
 }

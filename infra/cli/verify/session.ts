@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import pLimit from "p-limit";
 import type { ListedHub } from "../../../client/answers.ts";
 import type { BodyOf } from "../../../client/typed.ts";
+import { VERIFY_PREFIX } from "../../../hub-core/base/verify-prefix.ts";
 import { type ApiCall, type CallOptions, callOk, type Target } from "../../base/api.ts";
 import { mentionsPage } from "../../base/rollout/spreading.ts";
 import { type Finding, failed, messageOf, summarised } from "./check.ts";
@@ -31,7 +32,7 @@ interface Leftover {
 
 export class Session {
   /** Prefix of the names of everything that this run creates. */
-  readonly id = `mpreg-verify-${randomBytes(4).toString("hex")}`;
+  readonly id = `${VERIFY_PREFIX}${randomBytes(4).toString("hex")}`;
   readonly options: SessionOptions;
   /** Grows if hubs join while the check `links` waits for them. */
   hubs: readonly ListedHub[];

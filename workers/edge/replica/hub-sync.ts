@@ -230,9 +230,9 @@ export class HubSync {
     this.#policy.afterRequest(client, this.#syncer.now());
   }
 
-  /** Takes the next slot, for reports that are urgent. */
-  reportNext(client: HubClient): void {
-    this.#policy.callAfter(client, 0);
+  /** Takes the next slot after this delay, for reports that are urgent. */
+  reportNext(client: HubClient, afterMs: DurationMs = 0): void {
+    this.#policy.callAfter(client, afterMs);
   }
 
   get held(): Held | null {

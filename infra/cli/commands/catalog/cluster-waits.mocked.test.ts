@@ -12,13 +12,22 @@ type Scene = Partial<UseView> & {
   readonly active?: object;
   readonly silent?: string[];
   readonly own?: object;
+  readonly other?: object;
+  readonly in_flight?: number;
+  readonly sites?: object[];
   readonly withheld?: Record<string, string>;
 };
 const EJECTED = { healthy: false, failing_endpoints: [{ reason: "7 requests hung" }] };
+const SITE = { hosts: ["shop.example"], service: "web", paths: [] };
 const RECORD = { host: "shop.example", clear_in_ms: null, stays: null, is_back: false };
 
 /** Runs against Cloudflare's delays. `scene` holds for the first 100 s. Returns the seconds until the write and the end. */
-async function timed(wait: typeof drainAndWait, scene: Scene, timeoutMs = 300_000): Promise<number[]> {
+async function timed(
+  wait: typeof drainAndWait,
+  scene: Scene,
+  timeoutMs = 300_000,
+  acceptsOutage = false,
+): Promise<number[]> {
   vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
   onTestFinished(() => void vi.useRealTimers());
   const start = performance.now();
@@ -36,13 +45,14 @@ async function timed(wait: typeof drainAndWait, scene: Scene, timeoutMs = 300_00
   const clusters = ["a", "b"].map((cluster_id) => ({
     cluster_id,
     healthy: true,
+    ...(cluster_id === "b" && scene.other),
     withheld: scene.withheld?.[cluster_id],
   }));
   const api = {
-    clusters: { ":id": { drain: write, undrain: write, check: { $post: () => null } } },
+    clusters: { ":id": { drain: write, undrain: write, check: { $post: () => null }, $get: now } },
     sites: {
       $get: () => ({
-        sites: [{ hosts: ["shop.example"], service: "web", paths: [] }],
+        sites: scene.sites ?? [SITE],
         services: [
           { name: "web", clusters: clusters.with(0, { ...clusters[0], ...now().own } as never), active: now().active },
         ],
@@ -56,7 +66,7 @@ async function timed(wait: typeof drainAndWait, scene: Scene, timeoutMs = 300_00
   };
   vi.mocked(callOk).mockImplementation(async (_, ask) => ask({ api } as never) as never);
   await Promise.all([
-    wait({} as Target, { cluster_id: "a", health_check: {} } as Cluster, timeoutMs),
+    wait({} as Target, { cluster_id: "a", health_check: {} } as Cluster, timeoutMs, async () => acceptsOutage),
     vi.runAllTimersAsync(),
   ]);
   return [...times, seconds()];
@@ -72,8 +82,22 @@ test.each<[string, Scene, number]>([
   ["the TTL", { dns: [{ ...RECORD, clear_in_ms: 1 }] }, 100 + 29],
   ["another active cluster", { active: { cluster_id: "a", automatic_failover: true } }, 100 + 29],
   ["a request under way", { idle_ms: 28_000 }, 100],
-])("SITE-31: a drain waits for %s", async (_, scene, end) => {
+  ["the requests that the application reports", { in_flight: 1 }, 100],
+])("SITE-31: a drain waits for %s, with and without a site", async (_, scene, end) => {
   expect(await timed(drainAndWait, scene)).toEqual([0, end]);
+  expect(await timed(drainAndWait, { ...scene, sites: [] })).toEqual([0, end]);
+});
+
+test("SITE-31: a drain refuses an active cluster that nothing would replace, unless its site is closed", async () => {
+  const active = { cluster_id: "a", automatic_failover: false };
+  await expect(timed(drainAndWait, { active, sites: [] })).rejects.toThrow(/services promote.*Nothing was changed/);
+  expect(await timed(drainAndWait, { active, sites: [{ ...SITE, maintenance_since: "then" }] })).toEqual([0, 76]);
+});
+
+test("SITE-31: a drain ends at an active last copy only if the user has accepted the outage", async () => {
+  const scene = { active: { cluster_id: "a", automatic_failover: true }, other: { healthy: false }, sites: [] };
+  await expect(timed(drainAndWait, scene, 1_000)).rejects.toThrow("no other cluster of web is active");
+  expect(await timed(drainAndWait, scene, 1_000, true)).toEqual([0, 76]);
 });
 
 test.each<[string, Scene, number[]]>([

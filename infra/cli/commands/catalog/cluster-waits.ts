@@ -1,6 +1,7 @@
 /** `--wait` of `mpreg clusters drain` and `undrain`. */
 import type { Cluster } from "../../../../client/answers.ts";
-import type { SiteList } from "../../../../hub-core/apply/answers.ts";
+import type { ListedService, SiteList } from "../../../../hub-core/apply/answers.ts";
+import { SERVICE_DEFAULTS } from "../../../../hub-core/services/declaration/service-defaults.ts";
 import { servicesOf } from "../../../../hub-core/services/declaration/service-hosts.ts";
 import type { ClusterUse, UseView } from "../../../../hub-core/services/traffic/answers.ts";
 import { sleep } from "../../../../lib/waits.ts";
@@ -17,12 +18,15 @@ interface Obstacle {
   readonly isTimed?: boolean;
 }
 
-/** Returns once the application may be stopped without a visitor noticing. `mayDrain` runs after the refusals. */
+/**
+ * Returns once the application may be stopped without a visitor noticing. `mayDrain` runs after the refusals, and
+ * returns true if the user has accepted that a service loses its last healthy cluster.
+ */
 export async function drainAndWait(
   target: Target,
   cluster: Cluster,
   timeoutMs: number,
-  mayDrain?: () => Promise<void>,
+  mayDrain?: () => Promise<boolean>,
 ): Promise<Cluster> {
   const { cluster_id: id, namespace } = cluster;
   const sites = (): Promise<SiteList> => sitesOf(target, namespace);
@@ -30,9 +34,9 @@ export async function drainAndWait(
   if (need) throw new CommandError(`${need}. Nothing was changed. Without --wait, it is drained in any case`);
   if (target.servers)
     await (await import("../../../../addons/servers/commands/project-servers.ts")).refuseClosedMesh(cluster.region);
-  await mayDrain?.();
+  const acceptsOutage = (await mayDrain?.()) ?? false;
   const drained = await callOk(target, ({ api }) => api.clusters[":id"].drain.$post(inputOf(id)));
-  const [known, unused] = [new Spell(), new Spell()];
+  const [known, unused, loaded] = [new Spell(), new Spell(), new Spell()];
   await waitFor(timeoutMs, `${id} stays drained, but may still be in use`, async () => {
     const [use, list] = await Promise.all([useOf(target, id), sites()]);
     const { views, spread_ms, report_ms } = use;
@@ -40,13 +44,20 @@ export async function drainAndWait(
     if (lost) throw new CommandError(`${lost}. It is drained, so run mpreg clusters undrain ${id} now`);
     const lagging = laggards(use, ({ state }) => state === "draining" || state === "maintenance");
     const hasSpread = known.lasts(lagging === null, spread_ms);
-    const holder = lagging ?? holderOf(id, views, list);
+    const holder = lagging ?? holderOf(id, views, list, acceptsOutage);
     const isReported = unused.lasts(hasSpread && holder === null, report_ms);
     if (holder) return holder;
     if (!isReported)
       return { text: `the last requests arrive and end, in about ${seconds(spread_ms + report_ms)}`, isTimed: true };
     const isBusy = views.some(({ idle_ms }) => idle_ms !== null && idle_ms < report_ms);
-    return isBusy ? { text: "a request is still under way" } : null;
+    if (isBusy) return { text: "a request is still under way" };
+    // Only the application sees the callers of routes and DNS. Its number may include connections that never end.
+    const { in_flight: open } = await callOk(target, ({ api }) => api.clusters[":id"].$get(inputOf(id)));
+    if (!open || loaded.lasts(true, SERVICE_DEFAULTS.timeout_ms)) return null;
+    return {
+      text: `the application reports open requests, which get ${seconds(SERVICE_DEFAULTS.timeout_ms)} to end`,
+      isTimed: true,
+    };
   });
   return drained;
 }
@@ -97,15 +108,34 @@ async function awaitReturn(target: Target, { cluster_id: id, namespace }: Cluste
   }
 }
 
-/** Explains why a site cannot do without the cluster. */
-function needFor(id: string, { sites, services }: SiteList): string | null {
-  for (const { name, clusters, active } of services) {
-    const host = sites.find((site) => !site.maintenance_since && servicesOf(site).includes(name))?.hosts[0];
-    const own = clusters.find(({ cluster_id }) => cluster_id === id);
-    if (host === undefined || !own) continue;
-    const others = clusters.filter((each) => each.healthy && each !== own);
-    if (!others[0])
+/** A declared service of the cluster. Only such a service can have cookies or an active cluster. */
+interface Offer extends ListedService {
+  readonly own: ListedService["clusters"][number];
+  /** The other healthy clusters. */
+  readonly others: ListedService["clusters"];
+  /** A host of an open site. Undefined if the service has no site. */
+  readonly host: string | undefined;
+}
+
+/** Leaves out the services whose sites are all in maintenance. */
+function offersOf(id: string, { sites, services }: SiteList): Offer[] {
+  return services.flatMap((service) => {
+    const own = service.clusters.find(({ cluster_id }) => cluster_id === id);
+    const itsSites = sites.filter((site) => servicesOf(site).includes(service.name));
+    const host = itsSites.find((site) => !site.maintenance_since)?.hosts[0];
+    if (!own || (itsSites.length > 0 && host === undefined)) return [];
+    return { ...service, own, others: service.clusters.filter((each) => each.healthy && each !== own), host };
+  });
+}
+
+/** Explains why a service cannot do without the cluster. */
+function needFor(id: string, list: SiteList): string | null {
+  for (const { name, active, own, others, host } of offersOf(id, list)) {
+    if (!others[0]) {
+      // A service without a site cannot be closed first, so the guard asks about its last copy.
+      if (host === undefined) continue;
       return `${name} has no healthy copy besides ${id}. Start another, or run mpreg maintenance on ${host}`;
+    }
     if (own.withheld !== "stopped" && others.every(({ withheld }) => withheld && withheld !== own.withheld))
       return `the visitors of ${id} would go to ${others[0].cluster_id}, whose version a canary has ${others[0].withheld}. Update that cluster first`;
     if (active?.cluster_id === id && others.every(({ cluster_id }) => active.former_primaries?.includes(cluster_id)))
@@ -117,11 +147,12 @@ function needFor(id: string, { sites, services }: SiteList): string | null {
 }
 
 /** Finds what still sends visitors to a cluster that every hub knows as drained. */
-function holderOf(id: string, views: readonly UseView[], { sites, services }: SiteList): Obstacle | null {
-  const open = new Set(sites.flatMap((site) => (site.maintenance_since ? [] : servicesOf(site))));
-  const own = services.filter(({ name, clusters }) => open.has(name) && clusters.some((one) => one.cluster_id === id));
+function holderOf(id: string, views: readonly UseView[], list: SiteList, acceptsOutage: boolean): Obstacle | null {
+  const offers = offersOf(id, list);
   // A promotion may still need the old cluster's database.
-  const led = own.find(({ active }) => active?.cluster_id === id || active?.change);
+  const led = offers.find(
+    ({ active, others }) => active?.change || (active?.cluster_id === id && (others.length > 0 || !acceptsOutage)),
+  );
   if (led) return { text: `no other cluster of ${led.name} is active yet` };
   const records = views.flatMap(({ dns }) => dns);
   const named = records.find(({ clear_in_ms }) => clear_in_ms === null);
@@ -129,7 +160,7 @@ function holderOf(id: string, views: readonly UseView[], { sites, services }: Si
   const cachedMs = Math.max(0, ...records.map(({ clear_in_ms }) => clear_in_ms ?? 0));
   if (cachedMs > 0) return { text: `resolvers may keep its address for ${seconds(cachedMs)}`, isTimed: true };
   // Visitors leave a stopped version in spite of their cookie.
-  const keeps = own.some(({ clusters }) => clusters.some((one) => one.cluster_id === id && one.withheld !== "stopped"));
+  const keeps = offers.some(({ own }) => own.withheld !== "stopped");
   const keepsMs = keeps ? Math.max(...views.map(({ keeps_ms }) => keeps_ms)) : 0;
   return keepsMs > 0
     ? {

@@ -66,7 +66,7 @@ export function clustersCommand(clusters: Command): Command {
     .action(list);
   verb("show", "Show one cluster, and why it is in its state.").action(show);
   withDryRun(verb("drain", "Stop sending new clients to a cluster."))
-    .option("--wait", "return when it is safe to stop the application, and never drain a site's last healthy copy")
+    .option("--wait", "return when it is safe to stop the application")
     .option("--timeout <time>", "how long --wait waits, not counting drain_time and the TTL of DNS", "5m")
     .action(drain);
   verb("undrain", "Send clients to a drained cluster again.")
@@ -196,6 +196,7 @@ async function drainToStop(target: Target, cluster: Cluster, options: WaitOption
   let accepted: readonly string[] = [];
   const idle = await drainAndWait(target, cluster, timeoutOf(options), async () => {
     accepted = await guardLoss(target, cluster, options);
+    return accepted.length > 0;
   });
   const losses = await lastCopyLosses(target, await withOpenServices(target, cluster));
   const further = losses.filter((loss) => !accepted.includes(loss));

@@ -1,9 +1,17 @@
 /** Answers a visit's questions with the edge's routing decisions, and passes its reports to the isolate. */
 
+import { MIN_FEED_INTERVAL_MS } from "../../../../hub-core/base/config/proxy-limits.ts";
 import type { Problem } from "../../../../hub-core/base/problem.ts";
+import { reportDelayMs } from "../../../../hub-core/base/time/freshness.ts";
 import type { ClusterId, DurationMs } from "../../../../hub-core/base/types.ts";
-import { noActiveCluster, type RouteAnswer, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
-import { clustersServing, isHealthy } from "../../../../hub-core/catalog/view/service-health.ts";
+import {
+  armsOf,
+  findObstacles,
+  listCandidates,
+  noActiveCluster,
+  type RouteAnswer,
+  type RouteQuestion,
+} from "../../../../hub-core/catalog/routing/index.ts";
 import type { Target } from "../../../../lib/proxy/candidates.ts";
 import { isSteered, type ProxyCall, spillableOf } from "../../../../lib/proxy/constraints.ts";
 import { isOfCloudflare } from "../../../../lib/proxy/ending.ts";
@@ -131,6 +139,15 @@ export class EdgeSource implements VisitSource {
     learnPath(env, { destinations, clusterId, tookMs: end.tookMs, headers: end.answer.headers });
   }
 
+  /** Only a drain waits for this report. The others keep the usual pace, and bring the catalog that shows a drain. */
+  reportBusy(cluster: ClusterId): void {
+    const { feature, sync, client, deployment } = this.#c.env;
+    const mayBeDrained = sync.held?.mirror.cluster(cluster)?.record.draining ?? true;
+    const usualMs = reportDelayMs(deployment.federation.settings.proxy.edgeFreshnessMs ?? MIN_FEED_INTERVAL_MS);
+    feature?.traffic.noteBusy(cluster, mayBeDrained);
+    sync.reportNext(client, mayBeDrained ? 0 : usualMs);
+  }
+
   async count(status: number, tried: readonly ClusterId[], tookMs: DurationMs): Promise<void> {
     const { call, trail, rules, cf, isVisit } = this.#asked;
     const { namespace, service } = trail;
@@ -163,7 +180,9 @@ export class EdgeSource implements VisitSource {
   async #isDown(): Promise<boolean> {
     const { namespace, service } = this.trail;
     const held = await this.#c.env.mirrored(service);
-    const clusters = held ? clustersServing(held.mirror, namespace, service) : [];
-    return clusters.length > 0 && !clusters.some((cluster) => isHealthy(cluster, service));
+    if (!held) return false;
+    const clients = { arms: armsOf(held.splits, namespace, service) ?? [], active: undefined, now: null };
+    const obstacles = findObstacles(listCandidates(held.mirror, { namespace, service }), clients);
+    return obstacles.length > 0 && !obstacles.includes(null);
   }
 }

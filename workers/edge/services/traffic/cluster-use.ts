@@ -67,7 +67,9 @@ export const useRoutes = newRoutes().openapi(getUse, async (c) => {
   const expected = "missing" in reply.value && reply.value.missing.length > 0 ? await holdersOf(c) : [];
   const silent = expected.flatMap(({ hub_id, isGone }) => (isGone || part.hubs.includes(hub_id) ? [] : hub_id));
   const { spread_ms, report_ms } = delaysAt(c);
-  const edgesMs = routeSpreadMs(c.env.deployment.federation.settings.proxy.edgeFreshnessMs);
+  const { proxy, gossip } = c.env.deployment.federation.settings;
+  // Without `proxy.edge_freshness`, a quiet isolate uses its catalog for one gossip interval.
+  const edgesMs = routeSpreadMs(proxy.edgeFreshnessMs) || gossip.intervalMs;
   return c.json({ views: part.views, silent, spread_ms: Math.max(spread_ms, edgesMs), report_ms }, 200);
 });
 

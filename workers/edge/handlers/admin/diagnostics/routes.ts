@@ -14,6 +14,7 @@ import { LOCATION_HINTS } from "../../../../../hub-core/base/config/index.ts";
 import { httpUrlSchema } from "../../../../../hub-core/base/input/schemas.ts";
 import { answered, type Reply, refused } from "../../../../../hub-core/base/problem.ts";
 import type { HubId } from "../../../../../hub-core/base/types.ts";
+import { VERIFY_PREFIX } from "../../../../../hub-core/base/verify-prefix.ts";
 import { forPeers, refusalOfRevoked, requires } from "../../../filters/auth/index.ts";
 import type { EdgeBindings, EdgeEnv } from "../../../filters/edge-env.ts";
 import { idSchema, json, problems, refuseInvalid, sendProblem } from "../../../filters/http/index.ts";
@@ -157,7 +158,7 @@ const getTunnel = createRoute({
   path: "/admin/diagnostics/tunnel",
   summary: "Test that a request and its response pass through the tunnel that `mpreg verify` has opened",
   // The prefix keeps this request, which is a POST, away from applications.
-  request: { query: z.object({ cluster: idSchema.startsWith("mpreg-verify-") }) },
+  request: { query: z.object({ cluster: idSchema.startsWith(VERIFY_PREFIX) }) },
   responses: { 200: json(z.object({ bytes: z.int(), error }), "The result of the request"), ...problems },
 });
 
