@@ -3,7 +3,7 @@
 export const ANSWER_WITHIN_MS = 15_000;
 /** The TTL of a lock or a registration. Half of it covers the election of a new leader among the hubs. */
 export const DEFAULT_TTL_MS = 15_000;
-/** Timeout for proxied requests. It exceeds a declared service's default, so the edge reports a timeout first. */
+/** Timeout for proxied requests. It exceeds the services' default, so the edge reports a timeout first. */
 export const SERVICE_WITHIN_MS = 130_000;
 /** An apply may check new clusters before it stores them, and then waits until hubs have registered them. */
 export const APPLY_WITHIN_MS = 60_000;

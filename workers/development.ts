@@ -12,15 +12,9 @@ export * from "./index.ts";
 
 interface Model extends Pick<FederationRegion, "id" | "coordinates"> {
   readonly role: SecurityConfig["highestBindingRole"];
-  readonly protectsVisits: boolean;
 }
 
-let model: Model = {
-  id: "us-east",
-  coordinates: { latitude: 39.04, longitude: -77.49 },
-  role: null,
-  protectsVisits: false,
-};
+let model: Model = { id: "us-east", coordinates: { latitude: 39.04, longitude: -77.49 }, role: null };
 
 /** The module that the build command writes calls this with the region to which the user's Worker is bound. */
 export function imitate(region: Model): void {
@@ -40,7 +34,7 @@ export function allowCalls(calls: OutgoingCalls): void {
  */
 const CLUSTERS: Fetcher = { fetch: (input, init) => fetch(input, init), connect };
 
-function defaults({ id, coordinates, role, protectsVisits }: Model): Partial<Env> {
+function defaults({ id, coordinates, role }: Model): Partial<Env> {
   const federation = {
     federation: { name: "development", profile: "responsive" },
     regions: [{ id, coordinates, url: "http://localhost:8787" }],
@@ -49,7 +43,6 @@ function defaults({ id, coordinates, role, protectsVisits }: Model): Partial<Env
       { id: `regional-${id}`, region: id, hub_tier: "regional", parent_hub: "global-hub" },
       { id: `local-${id}-01`, region: id, hub_tier: "local", parent_hub: `regional-${id}` },
     ],
-    proxy: { protect_visits: protectsVisits },
     security: { authentication: { method: "none" }, authorization: { highest_binding_role: role ?? undefined } },
   };
   return {

@@ -74,7 +74,6 @@ async function entryText(file: string): Promise<string> {
     id: region.id,
     coordinates: region.coordinates,
     role: federation.settings.security.highestBindingRole,
-    protectsVisits: federation.settings.proxy.protectsVisits,
   };
   return `import { imitate } from ${source};\nimitate(${JSON.stringify(model)});\n${exported}`;
 }

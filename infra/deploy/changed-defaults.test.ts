@@ -5,7 +5,8 @@ import { deployable } from "./deployable.ts";
 
 const FEDERATION = `federation: { name: one }
 regions: [{ id: eu, coordinates: { latitude: 0, longitude: 0 } }]
-hubs: [{ id: g, region: eu, hub_tier: global }, { id: r, region: eu, hub_tier: regional, parent_hub: g }]`;
+hubs: [{ id: g, region: eu, hub_tier: global }, { id: r, region: eu, hub_tier: regional, parent_hub: g }]
+proxy: { protect_visits: true }`;
 const KEYS = "jwks_url: https://login.example/keys";
 const CLOSED = "authorization: { open: [/health] }";
 const [PATHS, AUDIENCE] = ["security.authorization.open", "security.authentication.audience"];
@@ -28,4 +29,17 @@ test("an update names the readmission only if a running service has a promotion"
   const named = (promotion: object | null) =>
     changedDefaults(federation, { versions: ["0.6.0"], active: [{ promotion } as ActiveService] });
   expect([named({ type: "agent" }), named(null)]).toEqual([[expect.stringContaining("readmit")], []]);
+});
+
+test("an update names the protection of visits only if the file has not asked for it", () => {
+  const named = (text: string) =>
+    changedDefaults(deployable(`${text}\nsecurity: { ${CLOSED} }`, "my.yaml").federation, { versions: ["0.6.0"] });
+  expect(named(FEDERATION.replace("protect_visits: true", ""))).toEqual([expect.stringContaining("last_resorts")]);
+  expect(named(FEDERATION)).toEqual([]);
+});
+
+test("a file that turns the protection of visits off is refused with the remedy, and no message offers the key", () => {
+  const read = (key: string) => () => deployable(FEDERATION.replace("protect_visits: true", key), "my.yaml");
+  expect(read("protect_visits: false")).toThrow(/always protected, so remove this key.*last_resorts: false/s);
+  expect(read("unheard_of: true")).toThrow(/^(?!.*protect_visits).*retry_budget/s);
 });

@@ -30,6 +30,12 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
     change:
       "a single_active service with a promotion fails over to no former primary. After the update, run mpreg services, and readmit each listed cluster that replicates",
   },
+  {
+    since: "0.7.0",
+    affects: ({ proxy }) => !proxy.hasRetiredKey,
+    change:
+      "visits are always protected: browsers get error pages, and copies that fail only their checks are last resorts. If a failing check must stop a service's visits, give the service last_resorts: false",
+  },
 ];
 
 export function changedDefaults({ settings }: Federation, running: Running): string[] {

@@ -17,8 +17,7 @@ hubs:
   - { id: regional-ap-southeast, region: ap-southeast, hub_tier: regional, parent_hub: global-hub }
 
 # Edges answer without waiting for a hub. In return, a failure, a drain or a revocation may reach them 15 s later.
-# Visitors of mpreg.fetch get the protections of a site, such as last resorts and error pages.
-proxy: { edge_freshness: 5s, protect_visits: true }
+proxy: { edge_freshness: 5s }
 
 security:
   # An agent's token may last a year.

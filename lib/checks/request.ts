@@ -20,8 +20,7 @@ export function requestOf({ options, visitor }: HttpCheck, userAgent: string): C
       ...(host && { host }),
       ...(forwarded && { "x-forwarded-host": forwarded }),
       // An application that insists on https would redirect before it runs its health page, and a redirect passes.
-      ...(visitor &&
-        !visitor.direct && { "x-forwarded-proto": visitor.site.endsWith(".localhost") ? "http" : "https" }),
+      "x-forwarded-proto": visitor?.site.endsWith(".localhost") ? "http" : "https",
       ...Object.fromEntries((options?.headers ?? []).map(({ name, value }) => [name, value])),
     },
   };

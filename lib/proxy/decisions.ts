@@ -23,10 +23,6 @@ export interface Facts {
   readonly hangs: boolean;
   /** The endpoint has not answered a probe either, or the read is its trial. */
   readonly isSilent: boolean;
-  /** The request has credentials, and its service does not allow to repeat such requests. */
-  readonly isSignedIn: boolean;
-  /** The rule of that name in `VisitRules`. */
-  readonly hedgesSignedIn: boolean;
   /** A hedging delay is set, and this request has not used it yet. */
   readonly hasDelay: boolean;
   /** Half of the timeout has passed. */
@@ -81,10 +77,7 @@ export const DECISIONS = {
   ],
   /** Is a checked read hedged now? A slow read may be a long poll, which a second cluster would answer with "unknown session". */
   hedgeVisitor: [
-    [{ isSilent: true, isSignedIn: false }, true],
-    [{ isSilent: true, hedgesSignedIn: true }, true],
-    // No hub is there to confirm the silence.
-    [{ isSilent: true, isCutOff: true }, true],
+    [{ isSilent: true }, true],
     [{ isOverdue: true, hasAffinity: false }, true],
     // No hub is there to eject an endpoint whose pages hang.
     [{ isOverdue: true, isCutOff: true }, true],

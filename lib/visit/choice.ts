@@ -230,9 +230,7 @@ export class VisitChoice implements Choice {
   }
 
   get #isRepeatable(): boolean {
-    const { visit, rules } = this.#context;
-    const { isAnsweredOnce, isUpgrade } = this.#call;
-    return isSafe(visit.method) && !isUpgrade && (!isAnsweredOnce || rules.hedgesSignedIn);
+    return isSafe(this.#context.visit.method) && !this.#call.isUpgrade;
   }
 
   /** Whether a read tests an endpoint that it would avoid. A peer repeats it if that goes wrong. */

@@ -13,7 +13,7 @@ import { Endpoints } from "./endpoints.ts";
 import { Page } from "./pages.ts";
 import type { ProblemAnswer } from "./problems.ts";
 import { type Door, ProxiedVisit } from "./proxied-visit.ts";
-import { FETCH_RULES, PROTECTED_RULES, PROXY_RULES, SITE_RULES, type VisitRules } from "./rules.ts";
+import { FETCH_RULES, PROXY_RULES, SITE_RULES, type VisitRules } from "./rules.ts";
 import { Sampler } from "./sampler.ts";
 import type { HealthSource, VisitSource } from "./source.ts";
 import { defaultService, type Visit, type VisitedService } from "./visit.ts";
@@ -177,14 +177,8 @@ const sentWith = async (rules: Rules, headers: Record<string, string>, visit: Pa
 const answerTo = async (rules: Rules, answer: Reply, scene: Scene = {}): Promise<Headers | undefined> =>
   (await carry(rules, { atA: () => answer, ...scene })).answer?.headers;
 
-/** The observable effect of one rule, and its value for a site, for `mpreg.fetch` without and with `proxy.protect_visits`, and for plain `/proxy`. */
-type Row = readonly [
-  observe: (rules: Rules) => Promise<unknown>,
-  site: unknown,
-  fetch: unknown,
-  protectedFetch: unknown,
-  proxy: unknown,
-];
+/** The observable effect of one rule, and its value for a site, for `mpreg.fetch` and for plain `/proxy`. */
+type Row = readonly [observe: (rules: Rules) => Promise<unknown>, site: unknown, fetch: unknown, proxy: unknown];
 
 /** Only the edge reads the three rules that are left out, and `test/api/visit-rules.isolated.test.ts` states them. */
 const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" | "spreadsByAddress">, Row> = {
@@ -195,7 +189,6 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
       return Object.keys(forged).filter((name) => sent.has(name));
     },
     [],
-    ["x-client-ip"],
     [],
     ["forwarded", "x-client-ip"],
   ],
@@ -208,20 +201,12 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
     },
     ["1", null, "203.0.113.9"],
     ["1", null, "203.0.113.9"],
-    ["1", null, "203.0.113.9"],
     [null, null, null],
   ],
-  keepsHost: [
-    async (rules) => (await sentWith(rules, { host: "shop.example" })).has("host"),
-    true,
-    false,
-    false,
-    false,
-  ],
+  keepsHost: [async (rules) => (await sentWith(rules, { host: "shop.example" })).has("host"), true, false, false],
   forwardedFor: [
     async (rules) => (await sentWith(rules, { "x-forwarded-for": "10.0.0.1" })).get("x-forwarded-for"),
     "203.0.113.9",
-    "10.0.0.1, 203.0.113.9",
     "203.0.113.9",
     "10.0.0.1, 203.0.113.9",
   ],
@@ -231,11 +216,10 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
       return ["x-real-ip", "x-mpreg-client-address"].filter((name) => sent.get(name) === "203.0.113.9").join();
     },
     "x-real-ip",
-    "x-mpreg-client-address",
     "x-real-ip,x-mpreg-client-address",
     "x-mpreg-client-address",
   ],
-  sendsPrefix: [async (rules) => (await sentWith(rules, {})).get("x-forwarded-prefix"), "/app", null, null, null],
+  sendsPrefix: [async (rules) => (await sentWith(rules, {})).get("x-forwarded-prefix"), "/app", null, null],
   loopMark: [
     async (rules) => {
       const sent = await sentWith(rules, { "x-mpreg-hops": "1", "mpreg-hops": "1" });
@@ -243,17 +227,10 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
       return [sent.get("x-mpreg-hops"), sent.get("mpreg-hops"), sent.get("via"), error?.status];
     },
     ["2", "1", null, 508],
-    [null, "1", "1.1 mpreg", undefined],
     [null, "2", null, 508],
     [null, "1", "1.1 mpreg", undefined],
   ],
-  chunkedUploads: [
-    async (rules) => (await carry(rules, { body: "order" })).payload,
-    "kept",
-    "stream",
-    "kept",
-    "stream",
-  ],
+  chunkedUploads: [async (rules) => (await carry(rules, { body: "order" })).payload, "kept", "kept", "stream"],
 
   affinity: [
     async (rules) => {
@@ -262,15 +239,13 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
       return [sent.get("cookie"), answer?.headers.has("set-cookie")];
     },
     ["a=2", true],
-    ["mpreg-pass=1; a=2", false],
     ["a=2", true],
     ["mpreg-pass=1; a=2", false],
   ],
-  triesLastResorts: [async (rules) => (await carry(rules, { ranked: [], lastResorts: [B] })).tried, "b", "", "b", ""],
+  triesLastResorts: [async (rules) => (await carry(rules, { ranked: [], lastResorts: [B] })).tried, "b", "b", ""],
   awaitsCatalog: [
     async (rules) => (await carry(rules, { ranked: [A], later: [A, B], body: "", atA: refuses })).tried,
     "ab",
-    "a",
     "a",
     "a",
   ],
@@ -284,12 +259,10 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
     },
     "b",
     "b",
-    "b",
     "a",
   ],
   sampling: [
     async (rules) => (await carry(rules, { atA: () => reply(500) })).reports.includes("sample"),
-    true,
     true,
     true,
     false,
@@ -297,17 +270,6 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
   slowRead: [
     async (rules) => (await waited(carry(rules, { ...SILENT, atA: () => after(2_000) }))).tried,
     "ab",
-    "ab",
-    "ab",
-    "a",
-  ],
-  hedgesSignedIn: [
-    async (rules) => {
-      const scene = { ...SILENT, headers: { cookie: "session=1" }, atA: () => after(4_000) };
-      return (await waited(carry(rules, scene))).tried;
-    },
-    "a",
-    "a",
     "ab",
     "a",
   ],
@@ -320,15 +282,13 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
     },
     "kept",
     "kept",
-    "kept",
     "ejected",
   ],
-  resendsReads: [async (rules) => (await carry(rules, { ranked: [A], atA: refuses })).tried, "aa", "a", "aa", "a"],
+  resendsReads: [async (rules) => (await carry(rules, { ranked: [A], atA: refuses })).tried, "aa", "aa", "a"],
 
   redirects: [
     async (rules) => (await answerTo(rules, reply(302, { location: `${A.url}/login` })))?.get("location"),
     "https://shop.example/app/login",
-    "https://shop.example/login",
     "https://shop.example/login",
     "/app/login",
   ],
@@ -340,24 +300,21 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
     },
     ["a=1; Path=/base/cart", false, null],
     ["a=1; Path=/cart", false, "x-mpreg-origin"],
-    ["a=1; Path=/cart", false, "x-mpreg-origin"],
     ["a=1; Path=/app/cart", true, null],
   ],
-  provenance: [async (rules) => (await answerTo(rules, reply()))?.get("x-mpreg-cluster"), null, "a", "a", "a"],
+  provenance: [async (rules) => (await answerTo(rules, reply()))?.get("x-mpreg-cluster"), null, "a", "a"],
   errors: [
     async (rules) => {
       const { error } = await carry(rules, { headers: { accept: "text/html" }, ranked: [A], atA: refuses });
       return [error?.status, error instanceof Page ? error.headers["content-type"] : error?.problem?.code];
     },
     [503, "text/html; charset=utf-8"],
-    [502, "cluster_unreachable"],
     [503, "text/html; charset=utf-8"],
     [502, "cluster_unreachable"],
   ],
   hidesCloudflareErrors: [
     async (rules) => (await carry(rules, { ranked: [A], atA: () => reply(521) })).answer?.status,
     undefined,
-    521,
     undefined,
     521,
   ],
@@ -366,12 +323,10 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
     799,
     undefined,
     undefined,
-    undefined,
   ],
 
   countsBrokenBodies: [
     async (rules) => (await carry(rules, { isBodyCut: true })).reports.includes("broken"),
-    true,
     true,
     true,
     false,
@@ -381,7 +336,7 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
 beforeEach(() => void vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] }));
 afterEach(() => void vi.useRealTimers());
 
-const COLUMNS: readonly Rules[] = [SITE_RULES, FETCH_RULES, PROTECTED_RULES, PROXY_RULES];
+const COLUMNS: readonly Rules[] = [SITE_RULES, FETCH_RULES, PROXY_RULES];
 
 describe.each(Object.entries(TABLE))("%s", (name, [observe, ...expected]) => {
   test("each column behaves as the table says", async () => {
@@ -397,7 +352,6 @@ describe.each(Object.entries(TABLE))("%s", (name, [observe, ...expected]) => {
 test.each([
   ["a site", SITE_RULES],
   ["mpreg.fetch", FETCH_RULES],
-  ["a protected mpreg.fetch", PROTECTED_RULES],
   ["plain /proxy", PROXY_RULES],
 ])("behind %s, a cluster gets the service's secrets, and TRACE cannot show them", async (_, rules: Rules) => {
   const service = { secrets: { "x-origin-secret": "s3cret" } };
@@ -405,6 +359,14 @@ test.each([
   expect(sent.get("x-origin-secret")).toBe("s3cret");
   const { tried, error } = await carry(rules, { service, visit: { method: "TRACE" } });
   expect([tried, error?.status]).toEqual(["", 405]);
+});
+
+test.each([
+  ["a site", SITE_RULES],
+  ["mpreg.fetch", FETCH_RULES],
+])("behind %s, a read with credentials leaves a silent endpoint", async (_, rules: Rules) => {
+  const scene = { ...SILENT, headers: { cookie: "session=1" }, atA: () => after(4_000) };
+  expect((await waited(carry(rules, scene))).tried).toBe("ab");
 });
 
 test("a token of the federation is no credential, so a read that has it is repeated", async () => {
@@ -419,7 +381,7 @@ test.each([
   ["text/html;q=0, application/json", false],
   ["text/html-fragment", false],
   ["*/*", false],
-])("with Accept: %s, a protected visit gets a page: %s", async (accept, isPage) => {
-  const { error } = await carry(PROTECTED_RULES, { headers: { accept }, ranked: [] });
+])("with Accept: %s, a visit gets a page: %s", async (accept, isPage) => {
+  const { error } = await carry(FETCH_RULES, { headers: { accept }, ranked: [] });
   expect(error instanceof Page).toBe(isPage);
 });

@@ -1,6 +1,6 @@
 /**
  * The table of the differences in how a site, `mpreg.fetch` and plain `/proxy` treat a request. `VisitRules` and the
- * pipeline's `PassageRules` explain the rows, and the four columns follow. Each column is a constant of its own, so that
+ * pipeline's `PassageRules` explain the rows, and the three columns follow. Each column is a constant of its own, so that
  * a script contains only the code that its columns name.
  */
 
@@ -26,10 +26,9 @@ export interface VisitRules<E = unknown> extends PassageRules {
   /**
    * The client's headers that are dropped because applications believe them.
    * - `all`: those of any proxy, and the service's `request_headers`, also when they are spelled with underscores.
-   * - `forwarded`: those that name a host or a URL.
-   * - `forwardedOnCloudflare`: the same, but only where no proxy of the operator can be in front.
+   * - `forwardedOnCloudflare`: those that name a host or a URL, but only where no proxy of the operator can be in front.
    */
-  readonly forgedHeaders: "all" | "forwarded" | "forwardedOnCloudflare";
+  readonly forgedHeaders: "all" | "forwardedOnCloudflare";
   /** Whether Cloudflare's `cf-*` headers reach the cluster. `cf-connecting-ip` is always replaced or removed. */
   readonly keepsCfHeaders: boolean;
   /** Whether the transport gets the visitor's `Host`. */
@@ -64,8 +63,6 @@ export interface VisitRules<E = unknown> extends PassageRules {
   readonly sampling: typeof Sampling | null;
   /** A slow read is `hedged` after the limits' delay, or `checked` as `SlowRead` describes. */
   readonly slowRead: "checked" | "hedged";
-  /** Whether a checked read with credentials or an affinity cookie leaves a silent endpoint before a hub has confirmed that. */
-  readonly hedgesSignedIn: boolean;
   /** Whether a self-hosted edge tests the connection before every write, so that writes fail over as on Cloudflare. */
   readonly provesEveryWrite: boolean;
   /** Whether an isolate tells one failing page from a failing endpoint. */
@@ -105,7 +102,6 @@ export const SITE_RULES: VisitRules<Page> = {
   takesCautions: true,
   sampling: Sampling,
   slowRead: "checked",
-  hedgesSignedIn: false,
   provesEveryWrite: false,
   tellsPagesApart: true,
   resendsReads: true,
@@ -122,57 +118,38 @@ export const SITE_RULES: VisitRules<Page> = {
 };
 
 /** A visitor whose request a Worker passes on with `mpreg.fetch`. */
-export const FETCH_RULES: VisitRules<ProblemAnswer> = {
-  forgedHeaders: "forwarded",
+export const FETCH_RULES: VisitRules<ProblemAnswer | Page> = {
+  forgedHeaders: "all",
   keepsCfHeaders: true,
   keepsHost: false,
-  forwardedFor: appendVisitor,
-  addressHeaders: [ADDRESS_HEADER],
-  sendsPrefix: false,
-  loopMark: "via",
-  chunkedUploads: null,
-
-  affinity: "none",
-  spreadsByAddress: false,
-  triesLastResorts: false,
-  awaitsCatalog: false,
-  takesCautions: true,
-  sampling: Sampling,
-  slowRead: "checked",
-  hedgesSignedIn: false,
-  provesEveryWrite: true,
-  tellsPagesApart: true,
-  resendsReads: false,
-
-  redirects: redirectToRoot,
-  scope: atOwnOrigin,
-  provenance: provenanceOf,
-  errors: errorProblem,
-  hidesCloudflareErrors: false,
-  passesAnyStatus: false,
-
-  positionSteers: false,
-  countsBrokenBodies: true,
-};
-
-/** The same with `proxy.protect_visits`. These rows change an answer that 0.5.0 has documented. */
-export const PROTECTED_RULES: VisitRules<ProblemAnswer | Page> = /* @__PURE__ */ fetchRulesWith({
-  forgedHeaders: "all",
   forwardedFor: onlyVisitor,
   // A copy that is a Worker does not get `x-real-ip`.
   addressHeaders: ["x-real-ip", ADDRESS_HEADER],
+  sendsPrefix: false,
   loopMark: "mpreg-hops",
   chunkedUploads: withMeasuredLength,
 
   affinity: "cookie",
   spreadsByAddress: true,
   triesLastResorts: true,
-  hedgesSignedIn: true,
+  awaitsCatalog: false,
+  takesCautions: true,
+  sampling: Sampling,
+  slowRead: "checked",
+  provesEveryWrite: true,
+  tellsPagesApart: true,
   resendsReads: true,
 
+  redirects: redirectToRoot,
+  scope: atOwnOrigin,
+  provenance: provenanceOf,
   errors: pageOrProblem,
   hidesCloudflareErrors: true,
-});
+  passesAnyStatus: false,
+
+  positionSteers: false,
+  countsBrokenBodies: true,
+};
 
 /** A caller of plain `/proxy`, at an edge or in the agent. */
 export const PROXY_RULES: VisitRules<ProblemAnswer> = {
@@ -192,7 +169,6 @@ export const PROXY_RULES: VisitRules<ProblemAnswer> = {
   takesCautions: false,
   sampling: null,
   slowRead: "hedged",
-  hedgesSignedIn: false,
   provesEveryWrite: false,
   tellsPagesApart: false,
   resendsReads: false,
@@ -207,8 +183,3 @@ export const PROXY_RULES: VisitRules<ProblemAnswer> = {
   positionSteers: true,
   countsBrokenBodies: false,
 };
-
-/** A bundler drops an unused call that is marked as pure, but it keeps a spread with all that it names. */
-function fetchRulesWith<E>(changes: Partial<VisitRules<E>>): VisitRules<E | ProblemAnswer> {
-  return { ...FETCH_RULES, ...changes };
-}

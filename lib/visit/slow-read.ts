@@ -71,12 +71,10 @@ export class SlowRead implements Hedging {
   }
 
   isDue(slow: Waiting, waitedMs: DurationMs): boolean {
-    const { service, rules, source } = this.#context;
+    const { service, source } = this.#context;
     const isSilent = this.#watch(slow, waitedMs);
     return decide(DECISIONS.hedgeVisitor, {
       isSilent: isSilent && (!this.#choice.holdsSession(slow.target) || waitedMs >= SESSION_SILENCE_MS),
-      isSignedIn: this.#read.isAnsweredOnce === true,
-      hedgesSignedIn: rules.hedgesSignedIn,
       isCutOff: healthOf(source).isCutOff,
       isOverdue: waitedMs >= service.limits.timeoutMs / 2,
       isKept: !healthOf(source).watchesReads || this.#choice.isKept(slow.target),
@@ -107,15 +105,13 @@ export class SlowRead implements Hedging {
 
   /** Probes the endpoint, has it checked, and asks for the hubs' findings, as far as that is due. Returns whether it is silent. */
   #watch(slow: Waiting, waitedMs: DurationMs): boolean {
-    const { rules, source } = this.#context;
-    const health = healthOf(source);
+    const health = healthOf(this.#context.source);
     // A long poll would cause a probe each time.
     if (this.#isSlowByNature || !health.watchesReads) return false;
     // The probe of an overloaded endpoint would wait in its queue.
     const mayProbe =
       this.#read.transport.probe !== undefined &&
       (health.endpoints.isJudged || health.isCutOff) &&
-      (rules.hedgesSignedIn || !this.#choice.holdsSession(slow.target)) &&
       !health.endpoints.cautioned.some(({ isOverloaded }) => isOverloaded);
     const isSilent = this.#isTrial(slow)
       ? waitedMs >= PROBE_AFTER_MS

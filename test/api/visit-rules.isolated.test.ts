@@ -54,15 +54,13 @@ test.each([
   expect(proxied).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ isSteered }));
 });
 
-const PROTECTED = "{ protect_visits: true }";
 const ADDRESS = { "x-mpreg-client-address": "203.0.113.9" };
 
 test.each([
-  ["a visitor's address with the key", PROTECTED, ADDRESS, true],
-  ["a visitor's address without the key", "{}", ADDRESS, false],
-  ["the address of a gateway", PROTECTED, { "cf-connecting-ip": "203.0.113.9" }, false],
-])("spreadsByAddress: %s", async (_, proxy, address, isKey) => {
-  const { edge } = await edgeWithShop(proxy);
+  ["a visitor's address", ADDRESS, true],
+  ["the address of a gateway", { "cf-connecting-ip": "203.0.113.9" }, false],
+])("spreadsByAddress: %s", async (_, address, isKey) => {
+  const { edge } = await edgeWithShop();
   const { headers } = await edge.send("/proxy/shop/", { headers: { ...COLUMNS["mpreg.fetch"], ...address } });
   const kept = await edge.send(`/api/decisions/${headers.get("x-mpreg-decision")}`, { role: "viewer" });
   const { question } = (await kept.json()) as { question: { sticky: unknown } };
@@ -88,7 +86,7 @@ test.each([
 
 /** A browser's form, sent by a client with two edges. Returns the response, and the edges that were asked. */
 async function postedTo(service: string): Promise<[Response, string]> {
-  const { edge } = await edgeWithShop(PROTECTED);
+  const { edge } = await edgeWithShop();
   if (service === "shop") {
     const away = { hubId: "global-hub", reply: refused(503, "hub_unreachable", "no hub answers") };
     const ask = vi.spyOn(Hubs.prototype, "ask").mockResolvedValue(away as never);

@@ -1,6 +1,6 @@
 /** Reads the keys of the configuration files from their schemas. */
 import { z } from "zod";
-import { bareSchema } from "../../hub-core/base/config/schema-walk.ts";
+import { bareSchema, offeredKeys } from "../../hub-core/base/config/schema-walk.ts";
 
 export interface Key {
   /** For example `gossip.fanout` or `hubs[].id`. */
@@ -14,7 +14,7 @@ export interface Key {
 const OPAQUE = /\b(?:coordinates|jwks)$/;
 
 export function keysOf(shape: z.core.$ZodShape, prefix = ""): Key[] {
-  return Object.entries(shape).flatMap(([key, declared]) => {
+  return offeredKeys(shape).flatMap(([key, declared]) => {
     const name = prefix + key;
     const schema = bareSchema(declared);
     if (schema instanceof z.ZodObject && !OPAQUE.test(name)) return keysOf(schema.shape, `${name}.`);

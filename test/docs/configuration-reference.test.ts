@@ -18,7 +18,11 @@ test("this folder repeats no description or default of hub-core/base/config/sect
 
 test("defaults are shown for each profile, in the units of the file", () => {
   expect(page).toMatch(/`membership.probe_interval` .* 0.5s with `responsive`, 8.5s with `economy`, otherwise 2s \|/);
-  expect(page).toMatch(/`proxy.max_request_size` .* 100MiB \|/);
+  expect(page).toMatch(/`proxy.max_request_size` .* 5GiB \|/);
+});
+
+test("the reference offers no retired key", () => {
+  expect(page).not.toContain("protect_visits");
 });
 
 test("a registered service has the weight 1 by default, and a demo cluster's has 100", () => {

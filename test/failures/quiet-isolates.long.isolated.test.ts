@@ -201,10 +201,10 @@ describe("a copy fails", () => {
       expectVisits(visits, "500 dublin", ["dublin"]);
   });
 
-  test("if it is silent, a read has another copy's page within a second, and a write gets 504 after 30 s", async () => {
+  test("if it is silent, a read has another copy's page within a second, and a write gets 504 after 2 minutes", async () => {
     const [writes, ...reads] = await stage.play([post, get, signedIn], [nearCopy({ isFrozen: true })]);
     for (const visits of reads) expectVisits(visits, "200 virginia", BOTH, [500, 1_000]);
-    expectVisits(writes, "504 cluster_timeout", ["dublin"], around(30_000));
+    expectVisits(writes, "504 cluster_timeout", ["dublin"], around(2 * MINUTE_MS));
   });
 
   test("if it drops all packets, a write goes to the next copy after Cloudflare's 522", async () => {
@@ -213,17 +213,17 @@ describe("a copy fails", () => {
     expectVisits(writes, "200 virginia", BOTH, around(19_000));
   });
 
-  test("if only its pages hang, a read goes to the next copy after 15 s, and a write gets 504 after 30 s", async () => {
+  test("if only its pages hang, a read goes to the next copy after a minute, and a write gets 504 after 2 minutes", async () => {
     const [reads, writes] = await stage.play([get, post], [nearCopy({ doPagesHang: true })]);
-    expectVisits(reads, "200 virginia", BOTH, around(15_000));
-    expectVisits(writes, "504 cluster_timeout", ["dublin"], around(30_000));
+    expectVisits(reads, "200 virginia", BOTH, around(MINUTE_MS));
+    expectVisits(writes, "504 cluster_timeout", ["dublin"], around(2 * MINUTE_MS));
   });
 
-  test("plain /proxy waits 15 s if it is silent", async () => {
+  test("plain /proxy waits a minute if it is silent", async () => {
     const headers = { "x-mpreg-position": "51.5,0" };
     const proxy: Act<Outcome> = (isolate) => isolate.api("/proxy/checkout/", "GET", undefined, headers);
     const [reads] = await stage.play([proxy], [nearCopy({ isFrozen: true })], UNCACHED);
-    expectVisits(reads, "200 virginia", BOTH, around(15_000), UNCACHED);
+    expectVisits(reads, "200 virginia", BOTH, around(MINUTE_MS), UNCACHED);
   });
 
   test.each<[string, Fault]>([
@@ -276,9 +276,9 @@ describe("all copies fail", () => {
 
   test.each<[string, Fault, DurationMs, string, [DurationMs, DurationMs]]>([
     ["have just begun to refuse", { link: "refuses" }, 0, "502 cluster_unreachable", [0, 1_500]],
-    ["have just gone silent", { isFrozen: true }, 0, "504 cluster_timeout", around(30_000)],
+    ["have just gone silent", { isFrozen: true }, 0, "504 cluster_timeout", around(2 * MINUTE_MS)],
     ["are critical and refuse", { link: "refuses" }, 50_000, "503 no_eligible_cluster", [0, 1_500]],
-    ["are critical and silent", { isFrozen: true }, 55_000, "504 cluster_timeout", around(30_000)],
+    ["are critical and silent", { isFrozen: true }, 55_000, "504 cluster_timeout", around(2 * MINUTE_MS)],
   ])("copies that %s give the edge's error, as JSON or as a page", async (_, fault, agoMs, error, times) => {
     const [reads, pages] = await stage.play([get, browse], [allCopies(fault, agoMs)]);
     expectVisits(reads, error, ALL, times);

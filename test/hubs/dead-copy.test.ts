@@ -25,7 +25,7 @@ interface Described {
 async function development(): Promise<Described> {
   const { compatibilityDate, compatibilityFlags } = await loadPlatformSettings();
   const contents = `import { imitate } from "./entry.mjs";
-imitate(${JSON.stringify({ id: "eu-west", coordinates: NEAR, role: "viewer", protectsVisits: false })});
+imitate(${JSON.stringify({ id: "eu-west", coordinates: NEAR, role: "viewer" })});
 export * from "./entry.mjs";
 export { default } from "./entry.mjs";`;
   const modules = { "main.mjs": { type: "esm", contents }, "entry.mjs": await moduleOf(DEVELOPMENT_ENTRY) } as const;

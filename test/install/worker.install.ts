@@ -81,7 +81,6 @@ test("one wrangler runs the Worker with routing, a lock and a flag", async () =>
   develop(`${dev.text.trim()} --port ${ports[8787]}`);
   background(project, service.text.trim().replace("3000", ports[3000]));
   await expect.poll(() => statusOf(shop)).toBe(404);
-  // Only `proxy.protect_visits` of the federation file gives a browser this page.
   const { headers } = await fetch(shop, { headers: { accept: "text/html" } });
   expect([headers.get("x-mpreg-error"), headers.get("content-type")]).toEqual([
     "service_unknown",

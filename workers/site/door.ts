@@ -15,9 +15,6 @@ import type { Follower, Scope } from "./follower.ts";
 import { SiteSource } from "./source.ts";
 import type { Outbound, Visitor } from "./visitor.ts";
 
-/** `proxy.protect_visits` changes only this rule of a site. */
-const PROTECTED_SITE_RULES = { ...SITE_RULES, hedgesSignedIn: true };
-
 export function enterSite<A extends Answer>(
   visitor: Visitor<A>,
   site: ServedSite,
@@ -38,8 +35,7 @@ export function enterSite<A extends Answer>(
   };
   const source = new SiteSource(visit, site, service, follower, scope);
   visitor.trail = source.trail;
-  const rules = catalog.snapshot.proxy.protect_visits ? PROTECTED_SITE_RULES : SITE_RULES;
-  const context = { visit, service: visitedService(catalog, site, service, prefix), rules, source };
+  const context = { visit, service: visitedService(catalog, site, service, prefix), rules: SITE_RULES, source };
   const proxied = new ProxiedVisit(context, doorOf(visitor, outbound, scope));
   // An endpoint that leads back to the site must not multiply the request again.
   if (isChallenge(visit) && hopsOf(visit, SITE_RULES) === 1 && !visitor.isUpgrade)

@@ -7,6 +7,7 @@ const CRITICAL = { record: { state: "critical" } } as const;
 const POST = { method: "POST", body: "order" };
 const status = (code: number) => (): Response => new Response("own page", { status: code });
 const breaks = (): Promise<Response> => Promise.reject(new Error("Network connection lost."));
+const isProbe = ({ url }: Request): boolean => url.endsWith("/.well-known/mpreg-probe");
 const clusterCalls = ({ calls }: World): string[] => calls.filter((name) => name.length === 1);
 
 describe("requests", () => {
@@ -127,24 +128,21 @@ describe("choice of a cluster", () => {
   });
 
   test.each([
-    ["its hub confirms that", (world: World) => world.put("a", CRITICAL)],
-    ["no hub answers", (world: World) => world.hubsDo(refuses)],
-  ])("a read with credentials leaves a cluster that hangs as soon as %s", async (_, happens) => {
+    ["with hubs", undefined],
+    ["without hubs", refuses],
+  ])("a read with credentials leaves a silent cluster within two seconds %s", async (_, hubs) => {
     const world = new World();
     world.put("b", { at: FAR });
     await world.visit();
     world.does.a = hangs;
+    world.hubsDo(hubs);
     const before = Date.now();
-    setTimeout(() => happens(world), 5_000);
     expect(await world.read("/", { cookie: "session=1" })).toBe("b");
-    expect(Date.now() - before).toBeGreaterThanOrEqual(5_000);
-    expect(Date.now() - before).toBeLessThan(10_000);
-    expect(world.region.reported).toEqual(["a"]);
+    expect(Date.now() - before).toBeLessThan(2_000);
   });
 });
 
 describe("a slow read", () => {
-  const isProbe = ({ url }: Request): boolean => url.endsWith("/.well-known/mpreg-probe");
   const answerAfter = (ms: number, answer: Response) =>
     new Promise<Response>((resolve) => setTimeout(() => resolve(answer), ms));
 
@@ -231,7 +229,7 @@ describe("a slow read", () => {
     world.hubsDo(async (request) => {
       const answer = world.region.answer(await request.json());
       if (world.region.reported.includes("a")) world.put("a", CRITICAL);
-      return Response.json({ ...answer, proxy: { ...answer.proxy, protect_visits: true } });
+      return Response.json(answer);
     });
     await world.update();
     await world.pass(20_000);
@@ -533,10 +531,13 @@ describe("affinity", () => {
   ])("a long poll goes to no second cluster %s", async (_, hubs, heldMs) => {
     const { world, session } = await signedIn();
     world.hubsDo(hubs);
-    world.does.a = () => new Promise((resolve) => setTimeout(() => resolve(new Response("event")), heldMs));
+    world.does.a = (request) =>
+      isProbe(request)
+        ? new Response()
+        : new Promise((resolve) => setTimeout(() => resolve(new Response("event")), heldMs));
     world.calls.length = 0;
     expect(await world.read("/", session)).toBe("event");
-    expect(clusterCalls(world)).toEqual(["a"]);
+    expect(clusterCalls(world)).not.toContain("b");
   });
 });
 

@@ -136,30 +136,39 @@ test("PASSIVE-6: a burst of failures does not keep new visitors from a copy that
   expect(judge.published).toEqual([]);
 });
 
-test("PASSIVE-4: no request is sent twice, before, during or after an ejection", async () => {
+test("PASSIVE-4: only a read that makes a trial is sent twice, before, during or after an ejection", async () => {
   const { world, judge, browse } = await shop();
-  const before = world.calls.length;
-  world.does.a = fails;
+  const sent: string[] = [];
+  let isFailing = true;
+  for (const id of ["a", "b"])
+    world.does[id] = ({ method }) => {
+      sent.push(method);
+      return id === "a" && isFailing ? fails() : new Response(id);
+    };
   expect(harmed(await browse(60, mixed))).toBeLessThanOrEqual(10);
-  world.does.a = undefined;
+  isFailing = false;
   await browse(50, mixed);
   expect(judge.published.map(([verdict]) => verdict?.state)).toEqual(["ejected", "returning"]);
-  expect(world.calls.slice(before).filter((name) => name === "a" || name === "b")).toHaveLength(110);
+  expect(sent.filter((method) => method === "POST")).toHaveLength(55);
+  expect(sent.filter((method) => method === "GET").length).toBeLessThanOrEqual(55 + 5);
 });
 
-test("PASSIVE-1: a failed trial sets no cookie, and never takes a visitor who has the cookie of a peer", async () => {
+test("PASSIVE-1: a failed trial pins no visitor, and never takes a visitor who has the cookie of a peer", async () => {
   const { world, browse } = await shop();
   world.does.a = fails;
   await browse(18, mixed);
   const cookie = (await world.visit("/page")).headers.get("set-cookie")?.split(";")[0] ?? "";
-  const trials: (string | null)[] = [];
+  const pins = new Set<string | undefined>();
+  let trials = 0;
   for (let n = 0; n < 30; n++) {
     await world.pass(5_000);
-    expect(await world.read("/page", { cookie })).toBe("b");
-    const { ok, headers } = await world.visit("/page", { cookie: "consent=1" });
-    if (!ok) trials.push(headers.get("set-cookie"));
+    world.calls.length = 0;
+    expect([await world.read("/page", { cookie }), world.calls.includes("a")]).toEqual(["b", false]);
+    pins.add((await world.visit("/page", { cookie: "consent=1" })).headers.get("set-cookie")?.split(";")[0]);
+    if (world.calls.includes("a")) trials++;
   }
-  expect(trials).toEqual([null, null]);
+  expect([...pins]).toEqual([cookie]);
+  expect(trials).toBeGreaterThan(0);
 });
 
 test("PASSIVE-11: a peer repeats a read that fails as a trial, and such reads bring the repaired copy back", async () => {
@@ -197,12 +206,8 @@ test.each([
   expect(world.calls.filter((name) => name === "a").length).toBeLessThanOrEqual(3);
 });
 
-test("PASSIVE-11: with protect_visits, a trial at a copy that has lost the session signs nobody out", async () => {
+test("PASSIVE-11: a trial at a copy that has lost the session signs nobody out", async () => {
   const { world, browse } = await shop({ affinity: "none" });
-  world.hubsDo(async (request) => {
-    const answer = world.region.answer(await request.json());
-    return Response.json({ ...answer, proxy: { ...answer.proxy, protect_visits: true } });
-  });
   world.does.a = fails;
   await browse(18, mixed);
   world.does.a = () => new Response("login", { status: 401 });
@@ -455,7 +460,7 @@ test.each([
   const { world, judge, browse } = await shop();
   const start = Date.now();
   for (const id of copies) world.does[id] = () => ((Date.now() - start) % 20_000 < 10_000 ? fails() : new Response(id));
-  await browse(40, mixed);
+  await browse(60, mixed);
   expect(judge.health.sick.some((each) => each.isEjected)).toBe(isEjected);
 });
 

@@ -7,3 +7,7 @@ export const MAX_PROXY_PROCESSES = 256;
 export const MIN_FEED_INTERVAL_MS: DurationMs = 500;
 /** Longest time that a proxy's isolate holds back its counts. The call must still fit into the 30 s of `waitUntil`. */
 export const MAX_REPORT_DELAY_MS: DurationMs = 25_000;
+/** The time until a response must begin, for a registered service and for a declared one. Long polls usually end within 90 s. */
+export const DEFAULT_TIMEOUT_MS: DurationMs = 120_000;
+/** Also the default. Large bodies are streamed, so a `git push` costs no memory, and the application has its own limit. */
+export const MAX_REQUEST_BYTES: number = 5 * 1_024 ** 3;

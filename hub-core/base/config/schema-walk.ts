@@ -33,10 +33,22 @@ export function schemaAt(root: z.core.$ZodType, path: Path): z.core.$ZodType | u
   return path.reduce<z.core.$ZodType | undefined>(schemaBelow, bareSchema(root));
 }
 
+const RETIRED = new WeakSet<z.core.$ZodType>();
+
+/** Marks a key that released files may still have, but that no message and no reference offers. */
+export function retired<Schema extends z.core.$ZodType>(schema: Schema): Schema {
+  RETIRED.add(schema);
+  return schema;
+}
+
+export function offeredKeys(shape: z.core.$ZodShape): [string, z.core.$ZodType][] {
+  return Object.entries(shape).filter(([, schema]) => !RETIRED.has(bareSchema(schema)));
+}
+
 export function knownKeys(root: z.core.$ZodType, path: Path): readonly string[] {
   const schema = schemaAt(root, path);
   const options = schema instanceof z.ZodUnion ? schema.options : [schema];
-  return options.flatMap((each) => (each instanceof z.ZodObject ? Object.keys(each.shape) : []));
+  return options.flatMap((each) => (each instanceof z.ZodObject ? offeredKeys(each.shape).map(([key]) => key) : []));
 }
 
 export function keySchemaOf(schema: z.core.$ZodType | undefined): z.core.$ZodType | undefined {

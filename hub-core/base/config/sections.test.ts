@@ -43,10 +43,9 @@ test("ineffective-keys.ts warns of a node's key in a federation file, except for
 });
 
 test.each([
-  [{}, "economy", 60_000],
-  [{ proxy: { protect_visits: true } }, "economy", 20_000],
-  [{ proxy: { protect_visits: true } }, "responsive", 10_000],
-  [{ proxy: { protect_visits: true }, registry: { ramp_up: 90 } }, "economy", 90_000],
+  [{}, "economy", 20_000],
+  [{}, "responsive", 10_000],
+  [{ registry: { ramp_up: 90 } }, "economy", 90_000],
 ] as const)("with %j and %s, a cluster ramps up within %i ms", (written, profile, ms) => {
   expect(SETTINGS.resolve({ written, profile }).registry.rampUpMs).toBe(ms);
 });

@@ -18,7 +18,6 @@ import {
   requiredSetting,
   sectionSchemas,
   setting,
-  writtenValue,
 } from "./declare-setting.ts";
 import {
   CONFLICT_STRATEGIES,
@@ -29,11 +28,14 @@ import {
 } from "./hub-config.ts";
 import { jwksSchema } from "./jwks.ts";
 import {
+  DEFAULT_TIMEOUT_MS,
   MAX_ENTRANCE_ADDRESSES,
   MAX_PROXY_PROCESSES,
   MAX_REPORT_DELAY_MS,
+  MAX_REQUEST_BYTES,
   MIN_FEED_INTERVAL_MS,
 } from "./proxy-limits.ts";
+import { retired } from "./schema-walk.ts";
 import { parseSeed } from "./seeds.ts";
 import { AUTHENTICATION_METHODS, HARMLESS_PATHS, OPEN_PATHS } from "./settings.ts";
 import { bytes, inMs, milliseconds, seconds } from "./units.ts";
@@ -214,9 +216,6 @@ const consensus = group({
   }),
 });
 
-/** With a check every 30 s, a copy that has restarted then has its traffic back within a minute. */
-const PROTECTED_RAMP_UP_MS = 20_000;
-
 const registry = group({
   healthCheckIntervalMs: setting("monitoring.health_check_interval", {
     schema: seconds(0.5, 3_600),
@@ -255,7 +254,7 @@ const registry = group({
     schema: seconds(10, 2_592_000),
     default: 3_600,
     meaning:
-      "A cluster is removed after this much [downtime](../operation/BACKUPS.md#clusters-that-are-down). With `proxy.protect_visits`, a new cluster that has a check and no `ttl` is removed only if you set this key.",
+      "A cluster is removed after this much [downtime](../operation/BACKUPS.md#clusters-that-are-down). A cluster that is registered with a check and no `ttl` is removed only if you set this key.",
   }),
   adoptAfterMs: setting("registry.adopt_after", {
     schema: seconds(0, 3_600),
@@ -275,15 +274,12 @@ const registry = group({
   }),
   rampUpMs: setting("registry.ramp_up", {
     schema: seconds(0, 3_600),
-    default: 30,
-    profiles: { responsive: 10, economy: 60 },
-    convert: (ms, source) =>
-      writtenValue(source, "proxy.protect_visits") && !isWritten(source, "registry.ramp_up")
-        ? Math.min(ms, PROTECTED_RAMP_UP_MS)
-        : ms,
+    // With a check every 30 s, a copy that has restarted has its traffic back within a minute.
+    default: 20,
+    profiles: { responsive: 10 },
     hot: true,
     meaning:
-      "The longest time in which a recovered or undrained cluster regains its full traffic. After a shorter absence, it takes as long as the absence. With `proxy.protect_visits`, the default is at most 20s.",
+      "The longest time in which a recovered or undrained cluster regains its full traffic. After a shorter absence, it takes as long as the absence.",
   }),
   /** Flap damping. After an initial burst, a cluster's owner publishes at most one state change per window. */
   flapWindowMs: setting("registry.flap_window", {
@@ -394,10 +390,13 @@ const monitoring = group({
 /** A longer time would save nothing, because the call that reports traffic also updates the catalog. */
 const freshness = seconds(MIN_FEED_INTERVAL_MS / 1_000, MAX_REPORT_DELAY_MS / 1_000);
 
+const ALWAYS_PROTECTED =
+  "visits are always protected, so remove this key. If a failing check must stop a service's visits, give the service last_resorts: false";
+
 const proxy = group({
   timeoutMs: setting("proxy.timeout", {
     schema: seconds(0.1, 600),
-    default: 30,
+    default: DEFAULT_TIMEOUT_MS / 1_000,
     meaning: "The time until a response must begin, for all attempts together.",
   }),
   maxAttempts: setting("proxy.max_attempts", {
@@ -414,18 +413,12 @@ const proxy = group({
       "If a read has no response after this time, the proxy also sends it to a second cluster. The default is half of `timeout`.",
   }),
   maxRequestBytes: setting("proxy.max_request_size", {
-    schema: bytes(1_024, 5_368_709_120),
-    // The default is Cloudflare's request body limit on most plans.
-    default: 104_857_600,
+    schema: bytes(1_024, MAX_REQUEST_BYTES),
+    default: MAX_REQUEST_BYTES,
     meaning: "The maximum size of a request body.",
   }),
-  /** Whether the file sets these limits. They then replace the defaults of a declared service. */
-  isSet: group({
-    timeout: computed((source) => isWritten(source, "proxy.timeout")),
-    size: computed((source) => isWritten(source, "proxy.max_request_size")),
-    /** It replaces the default of `proxy.protect_visits`, which is never. */
-    deregisterAfter: computed((source) => isWritten(source, "registry.deregister_after")),
-  }),
+  /** True if the file sets `registry.deregister_after`, which then also removes clusters that cannot register again. */
+  removesChecked: computed((source) => isWritten(source, "registry.deregister_after")),
   retryPart: setting("proxy.retry_budget", {
     schema: z.number().min(0).max(1),
     default: 0.1,
@@ -443,11 +436,11 @@ const proxy = group({
     default: true,
     meaning: "Whether proxied pages run in a [browser sandbox](../guides/PROXY.md#browsers).",
   }),
-  protectsVisits: setting("proxy.protect_visits", {
-    schema: z.boolean(),
-    default: false,
-    meaning:
-      "Whether `mpreg.fetch` gets the [protections that change an answer](../guides/PROXY.md#requests-for-a-visitor) of 0.5.0.",
+  /** `mpreg init` of 0.6.0 wrote this key. It changes nothing, but an update names fewer changes if the file has it. */
+  hasRetiredKey: setting("proxy.protect_visits", {
+    schema: retired(z.boolean().refine((isOn) => isOn, ALWAYS_PROTECTED)),
+    default: null,
+    meaning: "",
   }),
   probes: setting("proxy.probes", {
     schema: z.boolean(),

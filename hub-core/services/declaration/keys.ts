@@ -127,13 +127,11 @@ export const SERVICE = {
     "How long a draining cluster keeps its visitors.",
     EDGES,
   ),
-  // Long polls usually end within 30 to 90 seconds.
   timeout_ms: plain(
     range(100, 3_600_000).default(SERVICE_DEFAULTS.timeout_ms),
     "The time until a response must begin. It must exceed the application's long polls.",
     EDGES,
   ),
-  // Large bodies are streamed, so a `git push` costs no memory. The application has its own limit.
   max_request_bytes: plain(
     range(1_024, 5 * GIB).default(SERVICE_DEFAULTS.max_request_bytes),
     "The largest request body.",

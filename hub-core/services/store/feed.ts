@@ -53,7 +53,6 @@ export interface FeedAnswer extends SliceUpdate {
   readonly proxy: {
     readonly max_attempts: number;
     readonly retry_budget: number;
-    readonly protect_visits?: boolean;
     readonly private_endpoints: boolean;
   };
   /** The pause between the calls that failures and waiting visitors cause. Older site Workers keep it after every call. */

@@ -1,4 +1,4 @@
-/** Every difference between a site and `mpreg.fetch` with `proxy.protect_visits`, and its reason. */
+/** Every difference between a site and `mpreg.fetch`, and its reason. */
 
 /** One field of one exchange, whose value on a way differs from that behind the site. */
 export type Row = Readonly<Record<"way" | "exchange" | "field" | "site" | "fetch", string>>;
@@ -147,10 +147,5 @@ export const DIFFERENCES: readonly { readonly reason: string; readonly rows: rea
       { exchange: "check", field: /^copy's (host|x-forwarded-host)$/, site: "plain.shop.example" },
       { exchange: "check", field: /^copy's (accept-encoding|connection|pragma)$/ },
     ],
-  },
-  {
-    reason:
-      "A declared check is what its file says. The header could make it fail at an apply that changes something else.",
-    rows: [{ way: "declared", exchange: "check", field: "copy's x-forwarded-proto", fetch: NONE }],
   },
 ];

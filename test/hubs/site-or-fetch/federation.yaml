@@ -5,5 +5,5 @@ hubs:
   - { id: global-hub, region: eu, hub_tier: global }
   - { id: regional-eu, region: eu, hub_tier: regional, parent_hub: global-hub }
   - { id: local-eu, region: eu, hub_tier: local, parent_hub: regional-eu }
-proxy: { private_endpoints: true, protect_visits: true, retry_budget: 1 }
+proxy: { private_endpoints: true, retry_budget: 1 }
 security: { authorization: { highest_binding_role: viewer, open: [/health, /proxy] } }

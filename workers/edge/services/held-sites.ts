@@ -60,8 +60,8 @@ export class HeldSites implements AllRules, RulesOfServices {
     return {
       ...proxy,
       retriesWithCredentials: rules.retry_with_credentials === true,
-      timeoutMs: proxy.isSet.timeout && ms === SERVICE_DEFAULTS.timeout_ms ? proxy.timeoutMs : ms,
-      maxRequestBytes: proxy.isSet.size && bytes === SERVICE_DEFAULTS.max_request_bytes ? proxy.maxRequestBytes : bytes,
+      timeoutMs: ms === SERVICE_DEFAULTS.timeout_ms ? proxy.timeoutMs : ms,
+      maxRequestBytes: bytes === SERVICE_DEFAULTS.max_request_bytes ? proxy.maxRequestBytes : bytes,
     };
   }
 }

@@ -209,7 +209,6 @@ export const siteFeedRoutes = newRoutes().openapi(postFeed, async (c) => {
     proxy: {
       max_attempts: proxy.maxAttempts,
       retry_budget: proxy.retryPart,
-      ...(proxy.protectsVisits && { protect_visits: true }),
       private_endpoints: reachOf(deployment, null).mayBePrivate,
     },
     wait_ms: feedWaitMs(gossip.intervalMs),

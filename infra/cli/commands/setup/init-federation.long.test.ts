@@ -45,25 +45,22 @@ test("an empty folder gets the example and keys that sign an agent's token, and 
   expect(exp - iat).toBe(365 * 86_400);
 });
 
-test.each(["--worker", "--federation"])("init %s protects visits, and names what an older file lacks", async (kind) => {
+test.each(["--worker", "--federation"])("init %s names what an older file lacks", async (kind) => {
   const { cwd, mpreg, files } = await project();
   await mpreg(`init ${kind}`);
-  const line = "proxy: { edge_freshness: 5s, protect_visits: true }";
+  const line = "proxy: { edge_freshness: 5s }";
   const written = (await files())["mpreg-federation.yaml"] ?? "";
   expect(written.split("\n")).toContain(line);
 
   for (const [own, advised] of [
     ["", line],
-    ["proxy: { edge_freshness: 2s }", "proxy: { protect_visits: true }"],
-    ["proxy: { edge_freshness: 2s, protect_visits: false }", undefined],
+    ["proxy: { edge_freshness: 2s }", undefined],
   ] as const) {
     const text = written.replace(line, own);
     await writeFile(join(cwd, "mpreg-federation.yaml"), text);
     expect(/proxy: .*/.exec((await mpreg(`init ${kind}`)).stderr)?.[0]).toBe(advised);
     const after = await files();
     expect(after["mpreg-federation.yaml"]).toBe(text);
-    // 0.5.0 refuses a key that it does not know.
-    expect(Object.values(after).some((each) => /protect_visits/.test(each))).toBe(own.includes("protect_visits"));
   }
 });
 

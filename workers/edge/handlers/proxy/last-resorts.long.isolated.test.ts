@@ -9,8 +9,8 @@ useVirtualTime();
 type State = "works" | "fails its check" | "refuses";
 let services = 0;
 
-async function shop(protectsVisits = true) {
-  const region = new Region(2, 1, { proxy: { edge_freshness: 5, protect_visits: protectsVisits } });
+async function shop() {
+  const region = new Region(2, 1, { proxy: { edge_freshness: 5 } });
   // The proxy's observations belong to the process.
   const service = `web-${services++}`;
   const states = new Map<string, State>();
@@ -122,18 +122,14 @@ test.each(["GET", "POST"])("ROUTE-97: the first %s after a restart gets the only
   expect(received).toEqual([`${method} a`]);
 });
 
-test("ROUTE-97: an unreachable last resort leaves the error as it is without the key", async () => {
-  const errorsWith = async (hasKey: boolean): Promise<unknown[]> => {
-    const { add, visit, states } = await shop(hasKey);
-    await add("a", "refuses");
-    const refused = await visit("POST");
-    await add("b", "works");
-    states.set("b", "refuses");
-    return [refused.status, Object.keys((await refused.json()) as object).sort(), await codeOf(await visit("POST"))];
-  };
-  const released = await errorsWith(false);
-  expect(released).toEqual([503, expect.arrayContaining(["explain"]), "cluster_unreachable"]);
-  expect(await errorsWith(true)).toEqual(released);
+test("ROUTE-97: an unreachable last resort leaves the error as it is", async () => {
+  const { add, visit, states } = await shop();
+  await add("a", "refuses");
+  const refused = await visit("POST");
+  await add("b", "works");
+  states.set("b", "refuses");
+  expect([refused.status, await codeOf(refused)]).toEqual([503, REFUSED]);
+  expect(await codeOf(await visit("POST"))).toBe("cluster_unreachable");
 });
 
 test("ROUTE-97: a copy that has just registered is found after the last resorts", async () => {
@@ -175,22 +171,27 @@ test("ROUTE-98: a broken health page costs one requested check a minute, and no 
   expect(syncs).toBeLessThanOrEqual(usual + 1);
 });
 
-test.each([true, false])("ROUTE-98: with protect_visits: %s, a visit brings a restarted copy back", async (hasKey) => {
-  const { add, visit, states, stateOf, pass } = await shop(hasKey);
-  await add("a", "refuses", { health_check: { url: "https://a.example/health", interval_ms: 600_000 } });
+const NO_RESORT = { metadata: { routing: { last_resort: false } } };
+
+test.each([true, false])("ROUTE-98: a visit brings a restarted copy back, as a last resort: %s", async (isResort) => {
+  const { add, visit, states, stateOf, pass } = await shop();
+  await add("a", "refuses", {
+    health_check: { url: "https://a.example/health", interval_ms: 600_000 },
+    ...(!isResort && NO_RESORT),
+  });
   await visit();
   await pass(20);
   states.set("a", "works");
   await pass(20);
-  expect([stateOf("a"), await codeOf(await visit())]).toEqual(["critical", hasKey ? "a" : REFUSED]);
+  expect([stateOf("a"), await codeOf(await visit())]).toEqual(["critical", isResort ? "a" : REFUSED]);
   await pass(0.2);
   await pass(3);
   expect(stateOf("a")).toBe("passing");
 });
 
 test("ROUTE-98: refused visits request few checks of a copy that has long been down, and other callers none", async () => {
-  const { add, visit, send, service, pass, calls } = await shop(false);
-  await add("a", "refuses");
+  const { add, visit, send, service, pass, calls } = await shop();
+  await add("a", "refuses", NO_RESORT);
   await pass(200);
   const checks = (): number => calls.filter((kind) => kind === "cluster-check").length;
   await send(`/proxy/${service}/`);

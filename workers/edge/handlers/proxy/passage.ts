@@ -14,7 +14,7 @@ import { acceptsHtml, Page, plainPage } from "../../../../lib/visit/pages.ts";
 import { attemptsOf, marked, type ProblemAnswer } from "../../../../lib/visit/problems.ts";
 import { type Door, ProxiedVisit } from "../../../../lib/visit/proxied-visit.ts";
 import { type StatedVisitor, visitOfCaller, visitOfStated } from "../../../../lib/visit/proxy-call.ts";
-import { FETCH_RULES, PROTECTED_RULES, PROXY_RULES, type VisitRules } from "../../../../lib/visit/rules.ts";
+import { FETCH_RULES, PROXY_RULES, type VisitRules } from "../../../../lib/visit/rules.ts";
 import {
   type DeclaredService,
   defaultService,
@@ -101,7 +101,7 @@ export async function carry(c: Call, proxied: Proxied): Promise<Response> {
     return await carried.carry();
   } catch (error) {
     const problem = defect(env.telemetry, url.pathname, error);
-    if (rules !== PROTECTED_RULES || !acceptsHtml(visit)) return sendProblem(problem, attemptsOf(trail));
+    if (!stated || !acceptsHtml(visit)) return sendProblem(problem, attemptsOf(trail));
     return marked(plainPage(500, visit.id), problem, trail).toResponse();
   }
 }
@@ -120,8 +120,7 @@ function arrivalOf(
   const asked = { id: caller.requestId, method, headers, url, path, hasOwnToken: isOurs };
   if (stated) {
     const clientAddress = stated.address ? networkOf(stated.address) : env.clientAddress;
-    const rules = deployment.federation.settings.proxy.protectsVisits ? PROTECTED_RULES : FETCH_RULES;
-    return { rules, visit: visitOfStated(asked, stated, !env.binding), prefix: "", clientAddress };
+    return { rules: FETCH_RULES, visit: visitOfStated(asked, stated, !env.binding), prefix: "", clientAddress };
   }
   const mount = addressed === null ? "" : `/hubs/${encodeURIComponent(addressed)}`;
   const visit = visitOfCaller(asked, peerOf(request.cf), mount);

@@ -6,8 +6,8 @@ import { registrationOf, reportOf } from "../../../../../hub-core/catalog/regist
 import { invalid, jsonFault, refusal } from "../../../filters/http/index.ts";
 import { operation, routesOf } from "../../../filters/operation.ts";
 import { ask, type HubContext, isIncomplete, writeKey, writeOptions } from "../../../hub-client/index.ts";
+import { withDefaultLifetime } from "./default-lifetime.ts";
 import * as described from "./descriptions.ts";
-import { withVisitDefaults } from "./visit-defaults.ts";
 
 export const getRegistryStatus = operation(described.getRegistryStatus, (c) => ask(c, { kind: "registry-status" }));
 
@@ -16,7 +16,10 @@ export const registerCluster = operation(described.postCluster, async (c, { json
   // Check the size again, because exact numbers may be longer than the rounded ones that the schema saw.
   const fault = metadata === undefined ? null : jsonFault(metadata, METADATA_BYTES);
   if (fault !== null) return refusal(invalid([{ path: "metadata", message: fault }]));
-  const cluster = { ...registrationOf(withVisitDefaults(json, c.env.deployment.federation.settings.proxy)), metadata };
+  const cluster = {
+    ...registrationOf(withDefaultLifetime(json, c.env.deployment.federation.settings.proxy)),
+    metadata,
+  };
   const reply = await ask(c, { kind: "cluster-register", cluster, ...instanceOf(c), ...writeOptions(c) });
   return withRouteSpread(reply, c.env.deployment.federation.settings.proxy.edgeFreshnessMs);
 });
