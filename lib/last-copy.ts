@@ -1,5 +1,5 @@
 /** Finds services without a healthy cluster. It reads only a few records, so it also works in a large catalog. */
-import { type NamedService, noClusterText } from "../hub-core/base/service-name.ts";
+import { type NamedService, noClusterText, serviceName } from "../hub-core/base/service-name.ts";
 import type { UseView } from "../hub-core/services/traffic/answers.ts";
 
 /** A drain is expected to end within this time. */
@@ -40,7 +40,7 @@ type ReadPage = (
 
 export interface Reads {
   readonly page: ReadPage;
-  /** The latest checks of a cluster, which only its own hub knows. Returns undefined if that fails. */
+  /** The latest checks of a cluster, which only its own hub knows. Rejects if that hub does not answer. */
   readonly readiness: (hub: string, cluster: string) => Promise<UseView["readiness"]>;
 }
 
@@ -49,6 +49,8 @@ export type Absence = "for-a-while" | "for-good";
 export interface LastCopy {
   /** Names each of the cluster's services that has no other healthy cluster. */
   readonly losses: string[];
+  /** Names each service for which the reads have failed to show whether it has another healthy cluster. */
+  readonly unknown: string[];
   /** If there are losses, says why clusters that are listed as healthy have not counted. */
   readonly notes: string[];
 }
@@ -56,22 +58,30 @@ export interface LastCopy {
 export async function lastCopy(reads: Reads, cluster: Offering, absence: Absence = "for-a-while"): Promise<LastCopy> {
   const { cluster_id, namespace, services } = cluster;
   const doubts = new Map<string, string>();
+  const unread = new Set<string>();
   const readReliable: ReadPage = async (filter) => {
     const page = await reads.page(filter);
     const others = page?.clusters.filter((other) => other.cluster_id !== cluster_id) ?? [];
     const examine = async (other: Listed): Promise<void> => {
       if (hasWindowAhead(other, absence))
         doubts.set(other.cluster_id, `its maintenance window begins at ${other.maintenance?.starts_at}`);
-      else if (others.length <= MOST_ASKED && (await isUnready(reads, other)))
+      else if (
+        others.length <= MOST_ASKED &&
+        (await isUnready(reads, other).catch(() => void unread.add(other.cluster_id)))
+      )
         doubts.set(other.cluster_id, "it has not passed its last check");
     };
     await Promise.all(others.map(examine));
     return page && { ...page, clusters: others.filter((other) => !doubts.has(other.cluster_id)) };
   };
   const names = services.map(({ name }) => ({ namespace, service: name }));
-  const losses = (await withoutHealthy(readReliable, names)).map(noClusterText);
+  const found = await Promise.all(names.map((name) => hasHealthy(readReliable, name, unread)));
+  const losses = names.filter((_, i) => found[i] === false).map(noClusterText);
+  const unknown = names
+    .filter((_, i) => found[i] === undefined)
+    .map((name) => `${serviceName(name)}: the other clusters could not be looked up, so no healthy one may be left`);
   const notes = [...doubts].map(([id, doubt]) => `${id} does not count as healthy, because ${doubt}`);
-  return { losses, notes: losses.length > 0 ? notes : [] };
+  return { losses, unknown, notes: losses.length > 0 ? notes : [] };
 }
 
 /** The caller's own clock may be wrong. */
@@ -106,18 +116,27 @@ export function withOpenServices<Cluster extends Offering>(cluster: Cluster, sit
   return { ...cluster, services: cluster.services.filter((service) => !isClosed(service)) };
 }
 
-/** The services that have no healthy cluster. */
+/** The services that are known to have no healthy cluster. */
 export async function withoutHealthy(read: ReadPage, all: readonly NamedService[]): Promise<NamedService[]> {
-  const found = all.map(async (name) => {
-    const counts = (cluster: Listed): boolean => isHealthyFor(cluster, name.service);
-    for (const state of ["passing", "warning"] as const) {
-      const page = await read({ ...name, state });
-      // Only a complete list shows that there is none.
-      if (page?.next_cursor !== null || page.clusters.some(counts)) return [];
-    }
-    return [name];
-  });
-  return (await Promise.all(found)).flat();
+  const found = await Promise.all(all.map((name) => hasHealthy(read, name)));
+  return all.filter((_, i) => found[i] === false);
+}
+
+/** Undefined if the reads do not show it. `unread` has the clusters whose latest checks could not be read. */
+async function hasHealthy(
+  read: ReadPage,
+  name: NamedService,
+  unread: ReadonlySet<string> = new Set(),
+): Promise<boolean | undefined> {
+  let isComplete = true;
+  for (const state of ["passing", "warning"] as const) {
+    const page = await read({ ...name, state });
+    if (!page) return undefined;
+    const healthy = page.clusters.filter((cluster) => isHealthyFor(cluster, name.service));
+    if (healthy.some(({ cluster_id }) => !unread.has(cluster_id))) return true;
+    isComplete &&= page.next_cursor === null && healthy.length === 0;
+  }
+  return isComplete ? false : undefined;
 }
 
 /** A passing cluster does not count if all its endpoints fail visitors, or if no hub has confirmed it since its own failed. */

@@ -54,6 +54,11 @@ export function suppositionOfLoss({ cluster_id, services }: Pick<Replaced, "clus
   return { drain: [cluster_id], services: services.map(({ name }) => name) };
 }
 
+/** An effect that cannot be looked up counts as a loss. */
+export function unknownEffect(reason?: string): string {
+  return `the effect of this change could not be looked up${reason ? ` (${reason})` : ""}`;
+}
+
 export function isLoss(warning: { readonly code: string }): boolean {
   return LOSS_CODES.includes(warning.code);
 }

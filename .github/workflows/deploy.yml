@@ -21,7 +21,6 @@ concurrency:
 
 env:
   WRANGLER_SEND_METRICS: "false"
-  MPREG_CONFIRM: "1"
 
 jobs:
   check:

@@ -9,6 +9,7 @@ import { EXIT } from "../base/errors.ts";
 import { fail } from "../cli/output.ts";
 import { agentCommand } from "./commands/catalog/agent.ts";
 import { validateConfigCommand } from "./commands/setup/validate-config.ts";
+import { acceptYes } from "./guard.ts";
 import { withAdvice } from "./problem-advice.ts";
 import { withoutArguments } from "./usage-advice.ts";
 
@@ -21,7 +22,7 @@ agentCommand(
   program.command("agent", { isDefault: true }).description("keep a cluster registered while its services run"),
 );
 exposeCommand(program.command("expose").description("put a local port behind a service, through a tunnel"));
-for (const command of program.commands) command.option("--yes", "go on without asking");
+program.commands.forEach(acceptYes);
 validateConfigCommand(program.command("validate-config").description("check configuration files"));
 for (const command of program.commands) command.showHelpAfterError().exitOverride();
 

@@ -103,7 +103,7 @@ export async function deployedFleet(topology: string, stateDir: string, given: s
     const account = await openAccount(deployable);
     // The key needs no check here, because a region refuses the drain if the token is not its own.
     if (previous === null) await refuseForeignRegions(account, federation.name, regions, undefined);
-    const cutOff = await bindingLosses(account, { previous, next: federation, regions: chosen }, progress);
+    const cutOff = await bindingLosses(account, { previous, next: federation, regions: chosen });
     await guard(cutOff, consent, `Correct ${topology}, or first change the binding of each Worker`);
     const uploaded = federation.regions.filter(({ id }) => chosen.includes(id));
     try {

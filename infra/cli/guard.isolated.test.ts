@@ -1,6 +1,7 @@
 import { PassThrough } from "node:stream";
+import { Command } from "commander";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { guard } from "./guard.ts";
+import { acceptYes, guard } from "./guard.ts";
 
 const LOSS = "checkout would have no healthy cluster";
 const WARNING = `warning: ${LOSS}\n`;
@@ -9,7 +10,6 @@ let printed = "";
 beforeEach(() => {
   printed = "";
   vi.stubEnv("CI", "");
-  vi.stubEnv("MPREG_CONFIRM", "");
   connect(false);
 });
 afterEach(() => {
@@ -32,31 +32,20 @@ function connect(isTTY: boolean, answer: string | null = null, showsErrors = isT
 }
 
 test("a change without losses prints nothing, and is never refused", async () => {
-  vi.stubEnv("MPREG_CONFIRM", "1");
   await guard([], {});
   expect(printed).toBe("");
 });
 
-test("a script goes on after the warning", async () => {
-  await guard([LOSS], {});
+test("a script is refused, and learns how to go on", async () => {
+  await expect(guard([LOSS], {}, "Start another copy first")).rejects.toMatchObject({
+    message: "nothing was changed. Start another copy first. To go on in any case, add --yes",
+    exitCode: 1,
+    body: { losses: [LOSS] },
+  });
   expect(printed).toBe(WARNING);
 });
 
-test.each(["1", "true", " On "])(
-  "with MPREG_CONFIRM=%s, a script is refused, and learns how to go on",
-  async (typed) => {
-    vi.stubEnv("MPREG_CONFIRM", typed);
-    await expect(guard([LOSS], {}, "Start another copy first")).rejects.toMatchObject({
-      message: "nothing was changed. Start another copy first. To go on in any case, add --yes",
-      exitCode: 1,
-      body: { losses: [LOSS] },
-    });
-    expect(printed).toBe(WARNING);
-  },
-);
-
 test.each([{ yes: true }, { force: true }])("%o answers the question, and keeps the warning", async (consent) => {
-  vi.stubEnv("MPREG_CONFIRM", "1");
   connect(true);
   await guard([LOSS], consent);
   expect(printed).toBe(WARNING);
@@ -73,29 +62,28 @@ test.each(["", "n", "yellow", null])("the answer %j refuses", async (answer) => 
   await expect(guard([LOSS], {})).rejects.toThrow("nothing was changed");
 });
 
-test.each([
-  ["CI", "true"],
-  ["MPREG_CONFIRM", "0"],
-])("with %s=%s, a terminal is not asked", async (name, value) => {
-  vi.stubEnv(name, value);
-  connect(true, "n");
-  await guard([LOSS], {});
+test("in CI, a terminal is refused without a question", async () => {
+  vi.stubEnv("CI", "true");
+  connect(true, "y");
+  await expect(guard([LOSS], {})).rejects.toThrow("add --yes");
   expect(printed).toBe(WARNING);
 });
 
-test("a script that hides its errors is not asked, although its input is a terminal", async () => {
-  connect(true, "n", false);
-  await guard([LOSS], {});
+test("a script that hides its errors is refused without a question, although its input is a terminal", async () => {
+  connect(true, "y", false);
+  await expect(guard([LOSS], {})).rejects.toThrow("add --yes");
   expect(printed).toBe(WARNING);
 });
 
-test("a value of MPREG_CONFIRM that is no boolean is refused", async () => {
-  vi.stubEnv("MPREG_CONFIRM", "always");
-  await expect(guard([LOSS], {})).rejects.toThrow("MPREG_CONFIRM is always");
+test.each(["0", "", "1", "false", "always"])("MPREG_CONFIRM=%j sets --yes only if it is 0", (value) => {
+  vi.stubEnv("MPREG_CONFIRM", value);
+  const command = new Command().action(() => {});
+  acceptYes(command);
+  expect(command.parse([], { from: "user" }).opts()).toEqual(value === "0" ? { yes: true } : {});
 });
 
 test("each loss stays on one line, and a long list is cut", async () => {
-  await guard(Array(25).fill("a\nb"), {});
+  await guard(Array(25).fill("a\nb"), { yes: true });
   const lines = printed.trimEnd().split("\n");
   expect(lines).toHaveLength(21);
   expect(lines.at(-1)).toBe("warning: and 5 more");

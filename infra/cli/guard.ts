@@ -2,8 +2,8 @@
  * The one guard of all commands. A command calls it before it leaves a service without a healthy cluster, or removes
  * or overwrites something that it does not name.
  */
-import { booleanIn } from "../../hub-core/base/input/boolean-text.ts";
-import { CommandError, EXIT, usageError } from "../base/errors.ts";
+import type { Command } from "commander";
+import { CommandError, EXIT } from "../base/errors.ts";
 import { confirm, isInCi } from "./confirm.ts";
 import { progress } from "./output.ts";
 import { firstOf } from "./table.ts";
@@ -28,21 +28,19 @@ export async function guard(
   outcome = "nothing was changed",
 ): Promise<void> {
   if (losses.length === 0) return;
-  const setting = confirmSetting();
   for (const loss of firstOf(losses, MOST_LISTED, "")) progress(`warning: ${visibleLine(loss)}`);
-  if (yes || force || setting === false) return;
+  if (yes || force) return;
   // A question that nobody sees would stop a script for good.
   const canAsk = process.stdin.isTTY && process.stderr.isTTY && !isInCi();
-  if (!canAsk && !setting) return;
   const refusal = `${outcome}. ${advice ? `${advice}. ` : ""}To go on in any case, add --yes`;
   if (canAsk) return confirm("Go on?", "--yes", refusal);
   throw new CommandError(refusal, EXIT.failed, { error: refusal, losses });
 }
 
-function confirmSetting(): boolean | undefined {
-  const typed = process.env.MPREG_CONFIRM?.trim();
-  if (!typed) return undefined;
-  const setting = booleanIn(typed);
-  if (setting === undefined) throw usageError(`MPREG_CONFIRM is ${typed}, so nothing was changed. Expected 1 or 0`);
-  return setting;
+/** Gives the command the flag `--yes`, and sets that flag if `MPREG_CONFIRM` is 0. */
+export function acceptYes(command: Command): void {
+  if (!command.options.some(({ long }) => long === "--yes")) command.option("--yes", "go on without asking");
+  command.hook("preAction", () => {
+    if (process.env.MPREG_CONFIRM?.trim() === "0") command.setOptionValueWithSource("yes", true, "env");
+  });
 }

@@ -234,7 +234,6 @@ test("a key with other separators is pointed to the key of the folder's namespac
 });
 
 test("init in a subfolder asks before it hides the project", async () => {
-  vi.stubEnv("MPREG_CONFIRM", "1");
   await expect(run("init --federation")).rejects.toThrow("run the command in ../..");
   expect(errors).toContain("would no longer reach the one in ../..");
 });
@@ -256,8 +255,8 @@ test.each([
   "sites --versions",
   "rollback",
   "canary stop web",
-  "canary clear web",
-  "dns resume",
+  "canary clear web --yes",
+  "dns resume --yes",
   "services promote web web-1 --dry-run",
   "simulate --demand London:web:5",
 ])("%s uses the folder's namespace, unless it has --namespace", async (line) => {
@@ -300,7 +299,6 @@ test("init says that a tarball outside the project is missing on other machines"
 test.each(["agent --config cluster.yaml", "expose 3000 --service web --id a --place Portland --host web.localhost"])(
   "%s asks before it replaces the last copy of another service",
   async (line) => {
-    vi.stubEnv("MPREG_CONFIRM", "1");
     const cluster = '{ id: a, place: Portland, endpoints: ["http://127.0.0.1:1"] }';
     writeFileSync("cluster.yaml", `cluster: ${cluster}\nservices: [{ name: web }]\n`);
     const before = { cluster_id: "a", namespace: "shop", state: "passing", services: [{ name: "checkout" }] };

@@ -13,7 +13,6 @@ let folder: string;
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), "mpreg-overwritten-"));
   process.chdir(folder);
-  vi.stubEnv("MPREG_CONFIRM", "1");
   vi.spyOn(process.stderr, "write").mockReturnValue(true);
   await writeFile("notes.txt", "my notes");
 });

@@ -5,6 +5,7 @@ import { Command } from "commander";
 import { usageError } from "../base/errors.ts";
 import { ROOT } from "../base/layout.ts";
 import { applyFolderDefaults } from "./folder-defaults.ts";
+import { acceptYes } from "./guard.ts";
 import { helpFooter, pathOf } from "./help.ts";
 import { takeAnyCase } from "./parse-name.ts";
 import { usageAdvice } from "./usage-advice.ts";
@@ -346,7 +347,7 @@ export async function programFor(args: readonly string[]): Promise<Command> {
       const command = program.command(name).description(description).helpGroup(`${heading}:`);
       if (name === wanted) {
         (await load())(command);
-        acceptYes(command, changes);
+        changingIn(command, changes).forEach(acceptYes);
       }
       if (needsUnix) command.hook("preAction", refuseOnWindows);
     }
@@ -355,10 +356,8 @@ export async function programFor(args: readonly string[]): Promise<Command> {
   return withHelp(program, args);
 }
 
-function acceptYes(command: Command, changes: Part["changes"] = []): void {
-  const changing = changes === true ? [command] : command.commands.filter((each) => changes.includes(each.name()));
-  for (const each of changing)
-    if (!each.options.some(({ long }) => long === "--yes")) each.option("--yes", "go on without asking");
+function changingIn(command: Command, changes: Part["changes"] = []): Command[] {
+  return changes === true ? [command] : command.commands.filter((each) => changes.includes(each.name()));
 }
 
 function refuseOnWindows(command: Command): void {

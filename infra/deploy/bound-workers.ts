@@ -21,18 +21,15 @@ interface References {
   };
 }
 
-type Warn = (line: string) => void;
-
 const ROLES: readonly unknown[] = ["viewer", "operator", "admin"];
 const ROLE_KEY = "security.authorization.highest_binding_role";
 
-/** Leaves out the federation's own scripts. A failed look-up is only reported, because it must not stop a command. */
+/** Leaves out the federation's own scripts. `unknown` has a loss if a look-up has failed. */
 export async function boundWorkers(
   { api, path }: Account,
   { name, regions }: Pick<Federation, "name" | "regions">,
   scripts: readonly string[],
-  warn: Warn,
-): Promise<BoundWorker[]> {
+): Promise<{ readonly bound: BoundWorker[]; readonly unknown: string[] }> {
   const own = new Set([...scripts, ...scriptsOf({ name, regions })]);
   const boundTo = async (script: string): Promise<BoundWorker[]> => {
     const asked = api.call<References>("GET", `${path}/workers/scripts/${script}/references`, undefined, LOOK_UP);
@@ -42,8 +39,10 @@ export async function boundWorkers(
   };
   const found = await Promise.allSettled(scripts.map(boundTo));
   const failure = found.find((each) => each.status === "rejected");
-  if (failure) warn(`note: not all Workers that are bound to ${name} could be listed. ${messageOf(failure.reason)}`);
-  return found.flatMap((each) => (each.status === "fulfilled" ? each.value : []));
+  return {
+    bound: found.flatMap((each) => (each.status === "fulfilled" ? each.value : [])),
+    unknown: failure ? [`not all Workers that are bound to ${name} could be listed. ${messageOf(failure.reason)}`] : [],
+  };
 }
 
 export function boundText({ worker, script }: BoundWorker): string {
@@ -54,14 +53,16 @@ export function boundText({ worker, script }: BoundWorker): string {
 export async function bindingLosses(
   account: Account,
   { previous, next, regions }: { previous: Federation | null; next: Federation; regions: readonly string[] },
-  warn: Warn,
 ): Promise<string[]> {
   const dropped = (previous?.regions ?? []).filter(({ id }) => !next.regions.some((region) => region.id === id));
   const before = previous && loweredRole(previous, next);
   const after = next.settings.security.highestBindingRole;
   const mayBeLowered = previous === null ? after !== "admin" : before !== null;
   const left = dropped.map(({ id }) => scriptOf(id));
-  const bound = await boundWorkers(account, next, [...left, ...(mayBeLowered ? regions.map(scriptOf) : [])], warn);
+  const { bound, unknown } = await boundWorkers(account, next, [
+    ...left,
+    ...(mayBeLowered ? regions.map(scriptOf) : []),
+  ]);
   const lossOf = async (each: BoundWorker): Promise<string[]> => {
     if (left.includes(each.script)) return [`${boundText(each)}, whose region is no longer in the federation file`];
     const bindings = each.worker && (await bindingsOf(account, each.worker, LOOK_UP).catch(() => null));
@@ -76,7 +77,7 @@ export async function bindingLosses(
       ? [`${boundText(each)}, which would refuse its calls if it has the role ${before}, because ${setting}`]
       : [];
   };
-  return (await Promise.all(bound.map(lossOf))).flat();
+  return [...(await Promise.all(bound.map(lossOf))).flat(), ...unknown];
 }
 
 /** The highest role of a binding before, if the next file no longer allows it. */

@@ -113,7 +113,7 @@ test("a regional key is created, listed, edited and deleted without touching the
 test("a viewer finds a regional lock among the leases, and sees its holder and the lease's other keys", async () => {
   const scope = ["--scope", "eu-west"];
   const lease = (await planet.mpreg("leases", "grant", "1h", ...scope)).stdout.trim();
-  onTestFinished(async () => void (await planet.mpreg("leases", "revoke", lease, ...scope)));
+  onTestFinished(async () => void (await planet.mpreg("leases", "revoke", lease, "--yes", ...scope)));
   for (const key of ["locks/report", "workers/7"]) {
     const path = `/api/state/${encodeURIComponent(key)}?scope=region:eu-west&lease=${lease}`;
     await planet.call(null, path, { method: "PUT", role: "operator", body: "worker-7" });

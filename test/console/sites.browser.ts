@@ -203,7 +203,7 @@ test("a copy whose maintenance window is planned covers a drain long before, but
   await dialog.getByText("tax-2 does not count as healthy, because its maintenance window begins").waitFor();
   expect(await dialog.getByRole("button", { name: "Remove" }).isDisabled()).toBe(true);
   await dialog.getByRole("button", { name: "Cancel" }).click();
-  for (const id of ["tax-1", "tax-2"]) await planet.mpregJson("clusters", "remove", id);
+  for (const id of ["tax-1", "tax-2"]) await planet.mpregJson("clusters", "remove", id, "--yes");
 });
 
 test("maintenance first shows which clients would move, and starts only when it is confirmed", async () => {

@@ -323,7 +323,9 @@ test("a rolling update that cannot roll back names the drained hubs, and the com
   expect([code, (await state()).regions.small?.draining]).toEqual([1, true]);
   expect(told).toMatch(/small runs build \w{12}, still drained: regional-small\n +large runs build old, not drained/);
   expect(told).toContain("mpreg undrain small --url https://mpreg-small.acme.workers.dev");
-  const again = await update({ regions: (await state()).regions }, "--regions", "small");
+  const refused = await update({ regions: (await state()).regions }, "--regions", "small");
+  expect([refused.code, (await state()).regions.small?.draining]).toEqual([1, true]);
+  const again = await update({ regions: (await state()).regions }, "--regions", "small", "--yes");
   expect([again.code, (await state()).regions.small?.draining]).toEqual([0, false]);
   expect(again.told).toContain("the update ends the drain of regional-small");
 });
@@ -421,7 +423,7 @@ test("a rolling update uses the folder's file, and guards the role of a bound Wo
   withBoundWorker("center", "large", "small");
   await mkdir(pathOf("project"));
   await writeFile(pathOf("project/mpreg-federation.yaml"), withRole("viewer"));
-  const env = { MPREG_TOKEN: "admin", MPREG_CONFIRM: "1" };
+  const env = { MPREG_TOKEN: "admin" };
   const updateOf = (region: string) =>
     mpreg({ regions: ALL_OLD }, env, ["rolling-update", "--watch", "0", "--regions", region], pathOf("project"));
   const refused = await updateOf("small");

@@ -122,9 +122,11 @@ test("the guides lead from an empty project through a failure and an update to a
   onTestFinished(() => void [repaired.kill(), ashburn.kill()]);
   network.servers.set("dublin.shop.example", Number(new URL(repaired.url).port));
   network.servers.set("ashburn.shop.example", Number(new URL(ashburn.url).port));
-  await run("mpreg clusters remove checkout-nairobi");
+  await run("mpreg clusters remove checkout-nairobi --yes");
+  // An apply replaces the whole namespace, so the file keeps the receiver.
+  const services = `${fileOf(WORKERS, "yaml")}\n${fileOf(NOTIFICATIONS, "yaml").replace(/^namespace:.*\n/, "")}`;
   const declareWithBackup = (place: string): Promise<void> =>
-    project.write("services.yaml", fileOf(WORKERS, "yaml").replace(`place: ${place},`, "$& priority: 1,"));
+    project.write("services.yaml", services.replace(`place: ${place},`, "$& priority: 1,"));
   await declareWithBackup("Dublin");
   await type(blockOf(WORKERS, "mpreg apply"));
   const affinityCookie = /[\w-]*mpreg-\w+=[^;]+/;

@@ -110,7 +110,7 @@ test("after a total loss, a restore brings back the data of every region and inv
     value: { of: "config/service-7" },
   });
   expect(await planet.mpregJson("state", "get", "local", "--scope", "eu-west")).toMatchObject({ value: "here" });
-  const stale = await planet.mpreg("state", "put", "large", "1", "--if-version", String(version));
+  const stale = await planet.mpreg("state", "put", "large", "short", "--if-version", String(version));
   expect(stale).toMatchObject({ code: 1, stderr: expect.stringContaining("version_mismatch") });
   const { entries } = await planet.mpregJson<{ entries: readonly { target: string }[] }>(
     "audit",
@@ -148,7 +148,7 @@ test.for([
   "a backup that release %s took (%s) is restored, and leaves alone what it does not cover",
   async ([commit, kind]) => {
     const file = [join(RELEASED, `${commit}.${kind}`), ...(kind === "sealed" ? sealed.slice(1) : [])];
-    expect(await planet.mpreg("restore", ...file, "--replace", "everything")).toMatchObject({
+    expect(await planet.mpreg("restore", ...file, "--replace", "everything", "--yes")).toMatchObject({
       code: 0,
       stderr: expect.stringContaining("an older build took this backup"),
     });

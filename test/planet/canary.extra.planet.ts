@@ -104,7 +104,7 @@ test("a canary waits for traffic, and then promotes a good version", async () =>
 
 test("without a quorum, the version can be stopped by hand", async () => {
   await planet.kill("us-east");
-  expect(await mpreg("config unset routing.splits")).toMatch(/503.*mpreg canary stop SERVICE/);
+  expect(await mpreg("config unset routing.splits --yes")).toMatch(/503.*mpreg canary stop SERVICE/);
   expect(await mpreg("canary stop web")).toContain("was stopped by an operator");
   await expect.poll(() => visit(0), POLL).toMatchObject({ age: "old" });
   await expect.poll(destinations, POLL).toEqual(["web-2.4.0", "web-2.4.0", ["web-2.4.0"], "old"]);
@@ -135,5 +135,5 @@ test("without a quorum, a broken version stops itself, and loses the visitors th
   await expect.poll(messages, POLL).toEqual([expect.stringMatching(/stopped at 5 %: \d+ of \d+ compared requests/)]);
   expect(await mpreg("canary status web")).toContain("VERSION REQUESTS FAILED SLOW");
   expect(await mpreg("status")).toContain("canaries Version 2.5.0 of web was stopped");
-  expect(await mpreg("canary clear web")).toContain("no canary any more");
+  expect(await mpreg("canary clear web --yes")).toContain("no canary any more");
 });

@@ -52,7 +52,7 @@ test("clusters, services and hubs are listed and shown, by names in any letter c
 });
 
 test("a cluster of another region is drained, maintained and removed", async () => {
-  await output(`register --id extra --lat 53 --lon 0 --endpoint ${planet.state.url} --service checkout:1`);
+  await output(`register --id extra --lat 53 --lon 0 --endpoint ${planet.state.url} --service checkout:1 --yes`);
   // A hub redirects writes to the owner only for ten seconds, unless gossip has brought it the record.
   await expect.poll(() => output("clusters"), PATIENTLY).toContain("extra");
   await expect.poll(() => output("clusters drain extra"), PATIENTLY).toContain("extra: draining");
@@ -78,7 +78,7 @@ test("regional leases and keys are found without naming their scope", async () =
   expect(await output("state list jobs/")).toMatch(/\njobs\/a +eu-west /);
   await expect.poll(() => output("leases"), PATIENTLY).toMatch(/ eu-west +10m .* jobs\/a\n/);
   expect(await output(`leases renew ${lease}`)).toContain("expires at");
-  await output(`leases revoke ${lease}`);
+  await output(`leases revoke ${lease} --yes`);
   expect(await output("state list jobs/")).toBe("no keys under jobs/\n");
 });
 
@@ -182,7 +182,7 @@ describe("lock", () => {
   test("a revoked lease kills a job that ignores SIGTERM, and fences off its writes", async () => {
     const { ended, lease, fence } = await holding("revoked", "trap '' TERM");
     await output(`state put guarded 1 --fence ${fence}`);
-    await output(`leases revoke ${lease}`);
+    await output(`leases revoke ${lease} --yes`);
     expect((await planet.mpreg("state", "put", "guarded", "2", "--fence", fence)).stderr).toContain("fenced_off");
     expect(await ended).toMatchObject({ code: 76, stderr: expect.stringContaining("the lock revoked is lost") });
   });

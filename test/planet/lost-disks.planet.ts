@@ -132,7 +132,7 @@ test("RAFT-79, RAFT-80: keep-log saves the keys of a second log, and makes the h
     promisify(execFile)(process.execPath, [COMMAND, "keep-log", ...args, "--url", urlOf("a"), "--token", token]);
   expect((await keepLog()).stdout).toMatch(/^a +\w+ +\d+ +1 +stopped/m);
   const file = join(processes.directory, "discarded.json");
-  await keepLog("b", "--save", file);
+  await keepLog("b", "--save", file, "--yes");
   expect(await readFile(file, "utf8")).toContain(`"value": ${put.body}`);
   expect((await stat(file)).mode & 0o777).toBe(0o600);
   await allReport("healthy");

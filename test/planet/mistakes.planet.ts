@@ -23,7 +23,7 @@ async function application(): Promise<string> {
   return `http://127.0.0.1:${await listen(server, 0)}`;
 }
 
-function mpreg(line: string, MPREG_CONFIRM = "1"): Promise<Outcome> {
+function mpreg(line: string, MPREG_CONFIRM = ""): Promise<Outcome> {
   const args = [COMMAND, ...line.split(" "), "--state-dir", planet.stateDir];
   const options = { cwd: planet.stateDir, env: { ...process.env, MPREG_CONFIRM } };
   return new Promise((resolve) =>
@@ -116,6 +116,26 @@ test("a copy whose window is planned does not replace a removed one, and covers 
   expect(await mpreg("clusters remove web-2")).toMatchObject({ code: 0 });
 });
 
+test("a window replaces a longer one only on purpose", async () => {
+  await register("web-2", first);
+  const plan = (flags: string): Promise<Outcome> => mpreg(`clusters maintenance web-2 ${flags}`);
+  expect(await plan("--from 2h --for 1h")).toMatchObject({ code: 0 });
+  expect(await plan("--from 1h --for 3h")).toMatchObject({ code: 0 });
+  expect(await plan("--from 2h --for 1h --force")).toEqual(REFUSED);
+  expect(await plan("--from 2h --for 1h --replace")).toMatchObject({ code: 0 });
+  await plan("--end");
+});
+
+test("a token of one namespace can look up the effect of a drain, and an agent's token needs --yes", async () => {
+  const drainWith = async (flags: string): Promise<Outcome> =>
+    mpreg(`clusters drain web-2 --token ${(await mpreg(`token ${flags}`)).stdout.trim()}`);
+  const refused = await drainWith("--role agent --cluster web-2");
+  expect(refused).toEqual(REFUSED);
+  expect(refused.stderr).toContain("could not be looked up (an agent's token may not read it)");
+  expect(await drainWith("--role operator --namespace shop")).toMatchObject({ code: 0, stderr: "" });
+  expect(await mpreg("clusters remove web-2")).toMatchObject({ code: 0 });
+});
+
 test("apply asks before it gives the id of a registered last copy to another service", async () => {
   const clusters = [{ id: "web-1", place: "Nairobi", endpoints: [second] }];
   const file = { namespace: "shop", services: [{ name: "wbe", check: "/health", clusters }] };
@@ -183,6 +203,27 @@ test("apply and rollback remove nothing that works without a question", async ()
   expect(await apply({ cart: [first] }, "--yes")).toMatchObject({ code: 0 });
 });
 
+test("apply and rollback keep a host, a promotion and single_active unless they have --yes", async () => {
+  const clusters = [{ id: "db-1", place: "Nairobi", endpoints: [first] }];
+  const applyWith = async (hosts: string[], keys: object, flags = ""): Promise<Outcome> => {
+    const services = [{ name: "db", check: "/health", clusters, ...keys }];
+    const file = { namespace: "bank", sites: [{ hosts, service: "db" }], services };
+    await writeFile(join(planet.stateDir, "bank.yaml"), JSON.stringify(file));
+    return mpreg(`apply bank.yaml ${flags}`.trim());
+  };
+  const refusal = (reason: string): object => ({ ...REFUSED, stderr: expect.stringContaining(reason) });
+  const hosts = ["a.localhost", "b.localhost"];
+  const single = { failover: "single_active" };
+  const promoted = { ...single, promotion: { type: "agent" } };
+  expect(await applyWith(hosts, single)).toMatchObject({ code: 0 });
+  expect(await applyWith(hosts, promoted)).toMatchObject({ code: 0 });
+  expect(await applyWith(["a.localhost"], promoted)).toEqual(refusal("would lose the site b.localhost"));
+  expect(await applyWith(hosts, single)).toEqual(refusal("without a promotion"));
+  expect(await mpreg("rollback --namespace bank")).toEqual(refusal("without a promotion"));
+  expect(await applyWith(hosts, {})).toEqual(refusal("without single_active"));
+  expect(await applyWith(hosts, {}, "--yes")).toMatchObject({ code: 0 });
+});
+
 test("the last copy of a site in maintenance is drained without a question", async () => {
   const clusters = [{ id: "news-1", place: "Nairobi", endpoints: [first] }];
   const file = {
@@ -197,15 +238,15 @@ test("the last copy of a site in maintenance is drained without a question", asy
   expect(await mpreg("clusters drain news-1")).toMatchObject({ code: 0, stderr: "" });
 });
 
-test("a script of 0.5.0 drains, replaces and removes the last copy, and status shows the outage", async () => {
+test("with MPREG_CONFIRM=0, a script drains, replaces and removes the last copy, and status shows the outage", async () => {
   const visit = await planet.call(null, "/proxy/web/", { headers: { "x-mpreg-namespace": "shop" } });
   expect(visit.status).toBe(200);
-  const drained = await mpreg("clusters drain web-1 --wait", "");
+  const drained = await mpreg("clusters drain web-1 --wait", "0");
   expect(drained).toMatchObject({ code: 0, stderr: expect.stringContaining(lacks("web")) });
   expect(drained.stdout).toContain("no healthy cluster takes its clients");
-  expect(await mpreg("clusters undrain web-1", "")).toMatchObject({ code: 0 });
-  expect(await register("web-1", first, "--place Tokyo", "")).toMatchObject({ code: 0 });
-  const removed = await mpreg("clusters remove web-1 --json", "");
+  expect(await mpreg("clusters undrain web-1", "0")).toMatchObject({ code: 0 });
+  expect(await register("web-1", first, "--place Tokyo", "0")).toMatchObject({ code: 0 });
+  const removed = await mpreg("clusters remove web-1 --json", "0");
   expect(removed).toMatchObject({ code: 0, stderr: `${lacks("web")}\n` });
   expect(JSON.parse(removed.stdout)).toEqual({ cluster_id: "web-1", removed: true });
   await expect

@@ -33,7 +33,7 @@ test("a single node refuses the tunnel of a revoked token, and the agent names t
   for (const output of [agent.stdout, agent.stderr]) output.on("data", (chunk: Buffer) => (printed += chunk));
   await expect.poll(() => visit(url), EVENTUALLY).toMatchObject({ copy: "office" });
 
-  await promisify(execFile)(process.execPath, [COMMAND, "token", "revoke", token], {
+  await promisify(execFile)(process.execPath, [COMMAND, "token", "revoke", token, "--yes"], {
     env: { ...env, MPREG_TOKEN: admin },
   });
   await expect.poll(() => printed, EVENTUALLY).toMatch(/the tunnel to \S+ does not open/);

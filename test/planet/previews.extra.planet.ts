@@ -124,7 +124,7 @@ test("WHATIF-3: an unsafe drain is carried out with a warning, and the visitors 
   await expect
     .poll(async () => (await mpreg("clusters", "drain", "web-london", "--dry-run")).stdout)
     .toContain("no healthy cluster would be left");
-  const { stdout, stderr } = await mpreg("clusters", "drain", "web-london", "--json");
+  const { stdout, stderr } = await mpreg("clusters", "drain", "web-london", "--json", "--yes");
   expect(stderr).toContain("warning: web: no healthy cluster would be left");
   expect(JSON.parse(stdout)).toMatchObject({ cluster_id: "web-london", draining: true });
   await expect

@@ -106,7 +106,7 @@ test("ACTIVE-12: after a pause in which the active cluster has changed, the old 
   const sockets = await Promise.all(Array.from({ length: 5 }, openSocket));
   const closings = sockets.map(async (socket) => (await once(socket, "close"))[0]);
   const { late } = await paused(async () => {
-    await planet.mpregJson("services", "promote", "orders", "new", "--region", "us-east");
+    await planet.mpregJson("services", "promote", "orders", "new", "--region", "us-east", "--yes");
     await until("the new cluster answers", PATIENCE_MS, async () => (await write(at("us-east"))) === "new");
     received.length = 0;
     for (const socket of sockets) socket.send("too late");

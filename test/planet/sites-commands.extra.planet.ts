@@ -100,7 +100,7 @@ test("a folder that has not seen a colleague's site removes it only with --overw
   const file = await sitesFile();
   expect(await mpreg(1, "apply", file, "--dry-run")).toContain("- site blog.localhost");
   expect(await mpreg(1, "apply", file, "--force")).toMatch(/version 3: site blog.localhost was added.*mpreg export/);
-  expect(await mpreg(0, "apply", file, "--overwrite")).toContain("version 5: 0 added, 0 changed, 1 removed");
+  expect(await mpreg(0, "apply", file, "--overwrite", "--yes")).toContain("version 5: 0 added, 0 changed, 1 removed");
 });
 
 test("register takes the description of a cluster as the sites file has it", async () => {

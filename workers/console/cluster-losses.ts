@@ -1,7 +1,7 @@
 /** Asks the edge what would be lost if a cluster stopped serving, with the rules of the commands. */
 import type { Consequences } from "../../hub-core/services/what-if/index.ts";
 import { type Absence, lastCopy, type Offering, type Reads, withOpenServices } from "../../lib/last-copy.ts";
-import { isInUse, isLoss, suppositionOfLoss } from "../../lib/losses.ts";
+import { isInUse, isLoss, suppositionOfLoss, unknownEffect } from "../../lib/losses.ts";
 import { answer, api, type Cluster, hubApi } from "./api.ts";
 
 type Leaving = Offering & Pick<Cluster, "state" | "reason">;
@@ -11,13 +11,13 @@ const nothing = (): undefined => undefined;
 const READS: Reads = {
   page: (filter) => answer(api.clusters.$get({ query: { ...filter, limit: "20" } })).catch(nothing),
   async readiness(hub, cluster) {
-    const use = await answer(hubApi(hub).api.traffic.use.$get({ query: { cluster, hubs: "own" } })).catch(nothing);
-    return use?.views.find((view) => view.readiness)?.readiness;
+    const use = await answer(hubApi(hub).api.traffic.use.$get({ query: { cluster, hubs: "own" } }));
+    return use.views.find((view) => view.readiness)?.readiness;
   },
 };
 
 /**
- * Never fails, because a change must be possible while the hubs cannot predict it. `simulated` is the running
+ * Never fails, because an effect that the hubs cannot predict counts as a loss. `simulated` is the running
  * simulation for all the cluster's services, if the caller has one.
  */
 export async function lossesWithout(
@@ -34,6 +34,6 @@ export async function lossesWithout(
     lastCopy(READS, open, absence),
     (reused ?? answer(api.simulate.$post({ json: suppositionOfLoss(open) }))).catch(nothing),
   ]);
-  const predicted = consequences?.warnings.filter(isLoss).map(({ message }) => message) ?? [];
-  return [...new Set([...last.losses, ...predicted, ...last.notes])];
+  const predicted = consequences?.warnings.filter(isLoss).map(({ message }) => message) ?? [unknownEffect()];
+  return [...new Set([...last.losses, ...last.unknown, ...predicted, ...last.notes])];
 }

@@ -2,11 +2,12 @@
  * `mpreg rotate-key`: changes the signing secret of a folder's servers. For a local planet, it generates a new peer key,
  * and `--finish` retires the old one once all regions have the new.
  */
+
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import { CommandError, usageError } from "../../../infra/base/errors.ts";
 import { changePeerKey, fingerprintOf, loadSecrets } from "../../../infra/base/runtime/secrets.ts";
-import { lookUp } from "../../../infra/cli/commands/look-up.ts";
+import { mustRead, orUnknown } from "../../../infra/cli/commands/look-up.ts";
 import { type Consent, guard } from "../../../infra/cli/guard.ts";
 import { hideServerSecrets } from "../../../infra/cli/hide-secrets.ts";
 import { print, progress } from "../../../infra/cli/output.ts";
@@ -14,6 +15,7 @@ import { mpregLine } from "../../../infra/cli/shell.ts";
 import { someOf } from "../../../infra/cli/table.ts";
 import { addressesServers, jsonOption, localPlanet, stateDirOption } from "../../../infra/cli/target.ts";
 import type { FederationState } from "../../../infra/local/federation-state.ts";
+import { unknownEffect } from "../../../lib/losses.ts";
 import { PORTS, type Roster } from "../deploy/join-file.ts";
 import { readRoster, writeRoster } from "../deploy/roster.ts";
 import { type Keyring, rotateSecret } from "../mesh/rotation.ts";
@@ -43,7 +45,7 @@ async function rotateServers({ finish, json, yes }: RotateKeyOptions): Promise<v
   await hideServerSecrets();
   if (!isResumed) {
     await refuseOutdated(roster);
-    await guard(await lockedOut(roster), { yes });
+    await guard(await orUnknown(lockedOut(roster)), { yes });
   }
   const servers = roster.servers.map((server) => ({ ...server, port: PORTS.mesh }));
   const save = async (keyring: Keyring): Promise<void> =>
@@ -66,11 +68,10 @@ async function rotateServers({ finish, json, yes }: RotateKeyOptions): Promise<v
 /** Heartbeats need a token, and the old secret has signed it. */
 async function lockedOut(roster: Roster): Promise<string[]> {
   const target = await viewerTarget(roster);
+  if (target === null) return [unknownEffect("no server answers")];
   const query = { limit: "1000" };
-  const page = target && (await lookUp(target, ({ api }) => api.clusters.$get({ query })));
-  const ids = (page?.clusters ?? []).flatMap(({ cluster_id, ttl_ms, declared }) =>
-    ttl_ms && !declared ? cluster_id : [],
-  );
+  const page = await mustRead(target, ({ api }) => api.clusters.$get({ query }));
+  const ids = page.clusters.flatMap(({ cluster_id, ttl_ms, declared }) => (ttl_ms && !declared ? cluster_id : []));
   return ids.length > 0
     ? [`the heartbeats of ${someOf(ids)} would be refused until their senders have new tokens`]
     : [];

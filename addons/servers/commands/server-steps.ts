@@ -1,14 +1,18 @@
 /** The steps at the hubs when a server leaves or returns. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { requiredVotes } from "../../../hub-core/base/voting/required-votes.ts";
-import { call, callOk, type Target } from "../../../infra/base/api.ts";
+import { callOk, type Target } from "../../../infra/base/api.ts";
 import { CommandError } from "../../../infra/base/errors.ts";
 import { departed, drained, unfinishedText } from "../../../infra/base/rollout/hub-duties.ts";
 import { passBallot } from "../../../infra/cli/ballot.ts";
 import { decidedStates, PREFIX } from "../../../infra/cli/commands/catalog/regions.ts";
+import { unknownLosses } from "../../../infra/cli/commands/look-up.ts";
+import { type Consent, guard } from "../../../infra/cli/guard.ts";
 import { endSteps, progress, step } from "../../../infra/cli/output.ts";
 import { accessOf } from "../../../infra/cli/target.ts";
 import { DEFAULT_STATE_DIR } from "../../../infra/local/federation-state.ts";
+import { unknownEffect } from "../../../lib/losses.ts";
 import { apiUrlOf, PORTS, type Server } from "../deploy/join-file.ts";
 import { acceptsWrites, probe } from "../deploy/reach.ts";
 import { keptFor, REPLACED, sendOrder } from "../mesh/key-orders.ts";
@@ -46,9 +50,18 @@ export async function refuseVoter(target: Target, { name }: Server): Promise<voi
 }
 
 /** An active cluster stays active at a new address, where its database may be empty. A dead server may only have moved. */
-export async function refuseMovingActive(target: Target, moved: readonly string[], isRunning: boolean): Promise<void> {
-  const listed = await call(target, ({ api }) => api.sites.$get({ query: {} }));
-  for (const { name, active, clusters } of listed.ok ? listed.body.services : []) {
+export async function guardMovingActive(
+  target: Target | null,
+  moved: readonly string[],
+  isRunning: boolean,
+  consent: Consent,
+): Promise<void> {
+  if (target === null) return guard([unknownEffect("no server answers")], consent);
+  const losses: string[] = [];
+  const listed = await callOk(target, ({ api }) => api.sites.$get({ query: {} })).catch(
+    (error: unknown) => void losses.push(...unknownLosses(error)),
+  );
+  for (const { name, active, clusters } of listed?.services ?? []) {
     if (!active?.cluster_id || !moved.includes(active.cluster_id)) continue;
     const risk = `${active.cluster_id} is the active cluster of ${name}, so the new machine would get its writes without a promotion`;
     const others = clusters.flatMap(({ cluster_id, healthy }) =>
@@ -60,8 +73,9 @@ export async function refuseMovingActive(target: Target, moved: readonly string[
       throw new CommandError(
         `${risk}. First give the former primary ${others[0]} the current data, run mpreg services readmit ${name} ${others[0]}, and promote it`,
       );
-    progress(`warning: ${risk}. Start the application there only when it has the current data`);
+    losses.push(`${risk}. Start the application there only when it has the current data`);
   }
+  await guard(losses, consent);
 }
 
 /** Explains why the hubs cannot take the server's address out of DNS. */

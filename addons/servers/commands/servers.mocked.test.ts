@@ -74,8 +74,6 @@ test("servers remove and replace guard the clusters on the server before they ch
 
 test("servers ports guards the ports that it does not name, and rotate-key the heartbeats", async () => {
   await inFolderOf("London=192.0.2.1");
-  vi.stubEnv("MPREG_CONFIRM", "1");
-  onTestFinished(() => void vi.unstubAllEnvs());
   await servers("ports", "3000", "4000");
   await expect(servers("ports", "3000")).rejects.toHaveProperty("body.losses", [expect.stringContaining("port 4000")]);
   await expect(rotateKeyCommand(new Command()).parseAsync([], { from: "user" })).rejects.toHaveProperty("body.losses", [

@@ -37,7 +37,7 @@ import {
   admit,
   announceReplacement,
   exclude,
-  refuseMovingActive,
+  guardMovingActive,
   refuseVoter,
   refuseWithoutQuorum,
   retire,
@@ -189,8 +189,10 @@ async function replace(typed: string, separate: string | undefined, { json, yes 
   await refuseOutdatedKeys(roster, former);
   await trustServers(roster.secrets);
   const isRunning = (await probe(apiUrlOf(former))).health !== null;
-  const viewer = text === sites ? null : await viewerTarget(roster);
-  if (viewer) await refuseMovingActive(viewer, clustersOn(await declarationIn(SITES_FILE, sites), former), isRunning);
+  if (text !== sites) {
+    const moved = clustersOn(await declarationIn(SITES_FILE, sites), former);
+    await guardMovingActive(await viewerTarget(roster), moved, isRunning, { yes });
+  }
   if (isRunning) {
     if (others.length === 0)
       throw new CommandError(`only ${former.name} has the data. Add the new server first, and then remove this one`);

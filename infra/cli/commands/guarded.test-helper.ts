@@ -1,4 +1,4 @@
-/** Runs a command against a scripted edge, as a script with `MPREG_CONFIRM=1` does. */
+/** Runs a command against a scripted edge, as a script without a terminal does. */
 import { onTestFinished, vi } from "vitest";
 import type { TestEdge } from "./edge.test-helper.ts";
 
@@ -10,7 +10,7 @@ interface GuardedRun {
 }
 
 export async function runGuarded(edge: TestEdge, ...args: string[]): Promise<GuardedRun> {
-  vi.stubEnv("MPREG_CONFIRM", "1").stubEnv("CI", "1");
+  vi.stubEnv("CI", "1");
   onTestFinished(() => void vi.unstubAllEnvs());
   const stderr = vi.spyOn(process.stderr, "write").mockClear().mockReturnValue(true);
   edge.asked.length = 0;

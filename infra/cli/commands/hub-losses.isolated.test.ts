@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { testEdge } from "./edge.test-helper.ts";
 
 const edge = testEdge();
@@ -7,9 +7,6 @@ const hub = (hub_id: string, state = "alive") => {
   return { hub_id, tier, region, state };
 };
 const TWO_REGIONS = ["global-us", "regional-us", "regional-eu", "local-eu"].map((id) => hub(id));
-
-beforeEach(() => void vi.stubEnv("MPREG_CONFIRM", "1"));
-afterEach(() => void vi.unstubAllEnvs());
 
 interface Federation {
   readonly hubs: readonly object[];
@@ -55,7 +52,8 @@ test("shutdown guards the last hubs of the federation, and those of a region wit
   const withKeys = { hubs: TWO_REGIONS, keys: ["cart/1", "cart/2"] };
   expect(await outcome(withKeys, "shutdown", "eu")).toEqual(refused("2 keys in the scope eu (cart/1, cart/2)"));
   expect(await outcome(withKeys, "shutdown", "local-eu")).toEqual(HARMLESS);
-  for (const keys of [[], null]) expect(await outcome({ hubs: TWO_REGIONS, keys }, "shutdown", "eu")).toEqual(HARMLESS);
+  expect(await outcome({ hubs: TWO_REGIONS }, "shutdown", "eu")).toEqual(HARMLESS);
+  expect(await outcome({ hubs: TWO_REGIONS, keys: null }, "shutdown", "eu")).toEqual(refused("any keys in the scope"));
 });
 
 test("shutdown guards the last but one region while another has failed", async () => {

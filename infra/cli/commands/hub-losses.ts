@@ -1,9 +1,9 @@
-/** Finds what is lost when hubs stop or are given up. A look-up that fails never stops the command. */
+/** Finds what is lost when hubs stop or are given up. The functions throw if a look-up fails. */
 import type { RegistryStatus } from "../../../client/answers.ts";
 import type { Target } from "../../base/api.ts";
 import { counted } from "../../base/plural.ts";
 import { someOf } from "../table.ts";
-import { lookUp } from "./look-up.ts";
+import { lookUp, mustRead } from "./look-up.ts";
 
 type Hubs = RegistryStatus["hubs"];
 
@@ -11,8 +11,8 @@ const MOST_KEYS = 1_000;
 
 const isRunning = ({ state }: Hubs[number]): boolean => state === "alive" || state === "suspect";
 
-function statusOf(target: Target): Promise<RegistryStatus | undefined> {
-  return lookUp(target, ({ api }) => api.registry.status.$get());
+function statusOf(target: Target): Promise<RegistryStatus> {
+  return mustRead(target, ({ api }) => api.registry.status.$get());
 }
 
 /** Counts and names the keys in a region's own scope. Null if it has none, and undefined if it does not answer. */
@@ -25,8 +25,12 @@ async function keysOf(target: Target, region: string): Promise<string | null | u
   return names.length > 0 ? `${count} in the scope ${region} (${someOf(names)})` : null;
 }
 
+function anyKeys(region: string | undefined): string {
+  return `any keys in the scope ${region} (which does not answer)`;
+}
+
 export async function shutdownLosses(target: Target, leaving: readonly string[]): Promise<string[]> {
-  const { hubs = [], clusters } = (await statusOf(target)) ?? {};
+  const { hubs, clusters } = await statusOf(target);
   const [going, staying] = [true, false].map((goes) =>
     hubs.filter((hub) => isRunning(hub) && leaving.includes(hub.hub_id) === goes),
   ) as [Hubs, Hubs];
@@ -51,38 +55,36 @@ export async function shutdownLosses(target: Target, leaving: readonly string[])
     ...(deserted.length > 0 && down.size > 0 && left.size === 1
       ? [`only the region ${[...left]} would be left, because the hubs of ${someOf([...down])} have failed`]
       : []),
-    ...keys.flatMap((text) => (text ? `${text} could not be read or written until a hub returns there` : [])),
+    ...keys.flatMap((text, i) =>
+      text === null ? [] : `${text ?? anyKeys(deserted[i])} could not be read or written until a hub returns there`,
+    ),
   ];
 }
 
 export async function regionLosses(target: Target, region: string): Promise<string[]> {
   const status = await statusOf(target);
-  const hubs = status?.hubs?.filter((hub) => hub.region === region) ?? [];
-  if (hubs.length === 0 || status?.removed_regions?.includes(region)) return [];
+  const hubs = status.hubs.filter((hub) => hub.region === region);
+  if (hubs.length === 0 || status.removed_regions?.includes(region)) return [];
   const running = hubs.filter(isRunning).map(({ hub_id }) => hub_id);
   const [keys, page] = await Promise.all([
     running.length > 0 ? keysOf(target, region) : undefined,
-    lookUp(target, ({ api }) => api.clusters.$get({ query: { region } })),
+    mustRead(target, ({ api }) => api.clusters.$get({ query: { region } })),
   ]);
-  const reporting = (page?.clusters ?? []).flatMap(({ cluster_id, ttl_ms }) => (ttl_ms ? cluster_id : []));
+  const reporting = page.clusters.flatMap(({ cluster_id, ttl_ms }) => (ttl_ms ? cluster_id : []));
   return [
     ...(running.length > 0
       ? [
           `${counted(running.length, "running hub")} (${someOf(running)}) would leave, and ${region} would refuse the registrations and heartbeats of Workers and agents`,
         ]
       : []),
-    ...(keys === null
-      ? []
-      : [
-          `the federation and its backups would lose ${keys ?? `any keys in the scope ${region}, which does not answer`}`,
-        ]),
+    ...(keys === null ? [] : [`the federation and its backups would lose ${keys ?? anyKeys(region)}`]),
     ...(reporting.length > 0 ? [`${someOf(reporting)} would expire without heartbeats to another region`] : []),
   ];
 }
 
 /** A hub that was shut down has handed everything over, and the hubs refuse to remove one that runs. */
 export async function hubLosses(target: Target, id: string): Promise<string[]> {
-  const { hubs = [], missing_hubs: missing = [] } = (await statusOf(target)) ?? {};
+  const { hubs, missing_hubs: missing = [] } = await statusOf(target);
   const hub = hubs.find(({ hub_id }) => hub_id === id);
   const isLast =
     hub?.state === "failed" &&

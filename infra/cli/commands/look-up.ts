@@ -1,20 +1,53 @@
-/** Reads for a guard or a hint. Such a read must neither fail its command nor delay it for long. */
+/** Reads for a guard or a hint. A hint is left out if its read fails, but a guard counts that failure as a loss. */
 import type { BodyOf } from "../../../client/typed.ts";
-import { type ApiCall, callOk, problemIn, type Target } from "../../base/api.ts";
-import { CommandError } from "../../base/errors.ts";
+import { unknownEffect } from "../../../lib/losses.ts";
+import { type ApiCall, call, callOk, problemError, problemIn, type Target } from "../../base/api.ts";
+import { CommandError, messageOf } from "../../base/errors.ts";
 import { claimsOf } from "../../base/token-claims.ts";
 import { suggestion } from "../parse-name.ts";
 
 export const LOOK_UP_WITHIN_MS = 4_000;
 
-/** Returns undefined if the edge refuses the call, or does not answer in time. */
+/** The statuses with which an edge says that nothing can have the requested name. */
+const ABSENT = [400, 404, 410, 422];
+
+/** For hints. Returns undefined if the edge refuses the call, or does not answer in time. */
 export function lookUp<R>(target: Target, made: ApiCall<R>, hub?: string): Promise<BodyOf<R> | undefined> {
-  return callOk(target, made, { hub, timeoutMs: LOOK_UP_WITHIN_MS }).catch(() => undefined);
+  return mustRead(target, made, hub).catch(() => undefined);
+}
+
+/** For guards, within `orUnknown`. Throws if the edge refuses the call, or does not answer in time. */
+export function mustRead<R>(target: Target, made: ApiCall<R>, hub?: string): Promise<BodyOf<R>> {
+  return callOk(target, made, { hub, timeoutMs: LOOK_UP_WITHIN_MS });
+}
+
+/** As `mustRead`, but returns undefined if the item that the call names does not exist. */
+export async function readIfPresent<R>(target: Target, made: ApiCall<R>): Promise<BodyOf<R> | undefined> {
+  const answer = await call(target, made, { timeoutMs: LOOK_UP_WITHIN_MS });
+  if (answer.ok) return answer.body;
+  if (ABSENT.includes(answer.status)) return undefined;
+  throw problemError(answer);
+}
+
+/** Returns the losses that were found, or else one loss that says why they are unknown. */
+export function orUnknown(losses: Promise<string[]>): Promise<string[]> {
+  return losses.catch(unknownLosses);
+}
+
+/** The loss for a read that has failed. An invalid token is thrown, because the change would fail for it too. */
+export function unknownLosses(error: unknown): string[] {
+  if (problemIn(error).status === 401) throw error;
+  return [unknownEffect(messageOf(error).split("\n")[0])];
 }
 
 /** False for an agent's token, which reads only clusters. The audit log would list each refused look-up. */
 export function mayView(target: Target): boolean {
   return !hasOnlyRole(target, "agent");
+}
+
+/** Throws instead of a read that the edge would refuse. */
+export function mustView(target: Target): void {
+  if (!mayView(target)) throw new CommandError("an agent's token may not read it");
 }
 
 export function hasOnlyRole({ token }: Target, role: "agent" | "viewer"): boolean {

@@ -1,9 +1,12 @@
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { testEdge } from "./edge.test-helper.ts";
 
 const edge = testEdge();
 
 const CLUSTER = { cluster_id: "web-1", state: "passing", services: [{ name: "web" }] };
+const OTHERS = {
+  clusters: [{ cluster_id: "web-2", services: [{ name: "web", healthy: true }], endpoints: [{ url: "http://b" }] }],
+};
 const latency = { mean: null, p95: null };
 const UNSAFE = {
   ...{ moves: [], filled: [], loads: [], unserved: { before: 0, after: 0 } },
@@ -12,20 +15,30 @@ const UNSAFE = {
 };
 
 async function drain(preview: readonly [number, unknown], ...flags: readonly string[]) {
-  const written = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  edge.says = ({ url }) => (url === "/api/simulate" ? preview : url.includes("?") ? [503, {}] : [200, CLUSTER]);
+  const written = vi.spyOn(process.stderr, "write").mockClear().mockReturnValue(true);
+  edge.asked.length = 0;
+  edge.says = ({ url }) => (url === "/api/simulate" ? preview : [200, url.includes("?") ? OTHERS : CLUSTER]);
   const { out, error } = await edge.run("clusters", "drain", "web-1", "--json", ...flags);
   const posts = edge.asked.filter(({ method }) => method === "POST").map(({ url }) => url);
-  return { json: JSON.parse(out), stderr: written.mock.calls.flat().join(""), posts, error, code: process.exitCode };
+  return {
+    json: out && JSON.parse(out),
+    stderr: written.mock.calls.flat().join(""),
+    posts,
+    error,
+    code: process.exitCode,
+  };
 }
+
+const UNKNOWN = expect.stringMatching(/^warning: the effect of this change could not be looked up \(\d+/);
 
 test.each([
   ["an unsafe drain", [200, UNSAFE], "warning: web: no healthy cluster would be left\n"],
-  ["a drain whose preview fails", [500, {}], "note: the effect of this change could not be predicted\n"],
-  ["a drain through an older edge", [400, {}], "note: the effect of this change could not be predicted\n"],
-] as const)("%s is carried out, and adds only a line on standard error", async (_, preview, stderr) => {
+  ["a drain whose preview fails", [500, {}], UNKNOWN],
+  ["a drain of a cluster that the preview does not know", [422, { code: "id_unknown" }], UNKNOWN],
+] as const)("%s needs --yes, and then adds only a line on standard error", async (_, preview, stderr) => {
+  expect(await drain(preview)).toMatchObject({ stderr, posts: ["/api/simulate"], error: { exitCode: 1 } });
   const posts = ["/api/simulate", "/api/clusters/web-1/drain"];
-  expect(await drain(preview)).toEqual({ json: CLUSTER, stderr, posts, error: null, code: undefined });
+  expect(await drain(preview, "--yes")).toEqual({ json: CLUSTER, stderr, posts, error: null, code: undefined });
 });
 
 test("a promotion of a mistyped cluster prints only the refusal", async () => {
@@ -36,9 +49,7 @@ test("a promotion of a mistyped cluster prints only the refusal", async () => {
   expect([String(error), written.mock.calls]).toEqual([expect.stringContaining("No web-3."), []]);
 });
 
-test("a promotion that loses a service is refused under MPREG_CONFIRM=1, but an overload is only reported", async () => {
-  vi.stubEnv("MPREG_CONFIRM", "1");
-  onTestFinished(() => void vi.unstubAllEnvs());
+test("a promotion that loses a service is refused, but an overload is only reported", async () => {
   vi.spyOn(process.stderr, "write").mockReturnValue(true);
   for (const code of ["still_active", "overloaded"]) {
     const active = { service: "web", cluster_id: "web-2", change: null };

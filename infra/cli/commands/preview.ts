@@ -8,16 +8,18 @@ import { type Consent, guard } from "../guard.ts";
 import { print, progress, withProgress } from "../output.ts";
 import type { TargetOptions } from "../target.ts";
 import { consequencesText, warningLines } from "./consequences-text.ts";
-import { LOOK_UP_WITHIN_MS, mayView } from "./look-up.ts";
+import { LOOK_UP_WITHIN_MS, mustView, unknownLosses } from "./look-up.ts";
 
 export interface PreviewOptions extends TargetOptions, Consent {
   readonly dryRun?: boolean;
 }
 
-/** The change itself is then refused with a better message. */
+/** A promotion is then refused with a better message. */
 const WRONG_NAMES = ["id_unknown", "not_single_active"];
 /** A simulation of 20,000 clusters takes seconds, and may have to wait for another. */
 export const SIMULATING: CallOptions = { timeoutMs: 120_000 };
+/** Without consent, a simulation that takes too long stops the command, so it gets more time than a look-up. */
+const PREDICT_WITHIN_MS = 15_000;
 export const NOTHING_CHANGED = "dry run, nothing is changed";
 
 export function withDryRun(command: Command): Command {
@@ -44,21 +46,18 @@ export async function guardChange(
   moreLosses: readonly string[] = [],
   advice?: string,
 ): Promise<void> {
-  const warnings = await warningsAbout(target, change);
-  for (const line of warningLines({ warnings: warnings.filter((each) => !isLoss(each)) })) progress(line);
-  const losses = warnings.filter(isLoss).map(({ message }) => message);
+  const withinMs = consent.yes || consent.force ? LOOK_UP_WITHIN_MS : PREDICT_WITHIN_MS;
+  const losses = await predictedLosses(target, change, withinMs).catch((error: unknown) =>
+    change.promote && WRONG_NAMES.includes(problemIn(error).code ?? "") ? [] : unknownLosses(error),
+  );
   await guard([...new Set([...moreLosses, ...losses])], consent, advice);
 }
 
-/** Never throws, because a change must be possible while the hubs cannot simulate. */
-async function warningsAbout(target: Target, change: Supposition): Promise<Consequences["warnings"]> {
-  if (!mayView(target)) return [];
-  try {
-    // An older edge reports no warnings.
-    return (await simulated(target, change, { timeoutMs: LOOK_UP_WITHIN_MS })).warnings ?? [];
-  } catch (error) {
-    if (!WRONG_NAMES.includes(problemIn(error).code ?? ""))
-      progress("note: the effect of this change could not be predicted");
-    return [];
-  }
+/** Prints the warnings that are no losses. */
+async function predictedLosses(target: Target, change: Supposition, timeoutMs: number): Promise<string[]> {
+  mustView(target);
+  // An older edge reports no warnings.
+  const { warnings = [] } = await simulated(target, change, { timeoutMs });
+  for (const line of warningLines({ warnings: warnings.filter((each) => !isLoss(each)) })) progress(line);
+  return warnings.filter(isLoss).map(({ message }) => message);
 }

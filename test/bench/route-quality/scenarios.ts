@@ -240,7 +240,7 @@ const deadRegion: Scenario = {
     network.slow(dying.place, other.place, 250);
     await sleep(150 * SECOND);
     const during = await stage.ask(near);
-    await stage.mpreg("chaos", "kill", dying.id);
+    await stage.mpreg("chaos", "kill", dying.id, "--yes");
     network.slow(dying.place, other.place, 0);
     await sleep(2 * MINUTE);
     const after = await stage.ask(near);

@@ -30,7 +30,7 @@ import { placeFlag, placeNote } from "../../parse-place.ts";
 import { claimDaemonSignals, onStopSignal } from "../../stop-signals.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { edgeUrl } from "../../web-address.ts";
-import { lastCopyLosses } from "./last-copy.ts";
+import { lastCopy } from "./last-copy.ts";
 import { registeredAs } from "./register-guard.ts";
 
 interface AgentCommandOptions extends TargetOptions, ConsulOptions, Consent {
@@ -182,19 +182,22 @@ export async function runAgent(
   }
 }
 
-/** An agent replaces the cluster that has its id. It may change any field, because its file describes the whole cluster. */
+/**
+ * An agent replaces the cluster that has its id. It may change any field, because its file describes the whole cluster.
+ * Only a known loss stops it, because a supervisor must be able to start it while no edge answers.
+ */
 async function guardTakeover(
   target: Target,
   { clusterId, registration }: ClusterFile,
   consent: Consent,
 ): Promise<void> {
-  const before = await registeredAs(target, clusterId);
+  const before = await registeredAs(target, clusterId).catch(() => undefined);
   if (!before || before.declared || !isInUse(before)) return;
   const services = abandonedServices(before, registration);
-  const losses = await lastCopyLosses(target, { ...before, services }, "for-good");
+  const { losses } = await lastCopy(target, { ...before, services }, "for-good");
   if (losses.length === 0) {
     // Only a cluster with a ttl may have had an agent before.
-    const later = before.ttl_ms ? [] : await lastCopyLosses(target, before);
+    const later = before.ttl_ms ? [] : (await lastCopy(target, before)).losses;
     const change = `${clusterId} has had no agent so far, and from now on leaves when this agent stops`;
     if (later.length === 0) return;
     const loss = `${change}. Then ${later.join(", and ")}`;
@@ -213,7 +216,8 @@ async function warnOfLastCopy(
 ): Promise<void> {
   const services = file.services.filter(({ name }) => !agent.isFailing(name));
   const own = { cluster_id: file.clusterId, namespace: namespace ?? DEFAULT_NAMESPACE, services };
-  for (const loss of await lastCopyLosses({ url: edges[0] as string, token: await token() }, own))
+  const { losses } = await lastCopy({ url: edges[0] as string, token: await token() }, own);
+  for (const loss of losses)
     progress(`warning: ${loss}, because its cluster leaves with this agent. To keep it served, start an agent again`);
 }
 

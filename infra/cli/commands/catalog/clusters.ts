@@ -1,9 +1,10 @@
 /** `mpreg clusters`: inspect clusters, and take them out of service. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import type { Cluster } from "../../../../client/answers.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
-import type { Absence } from "../../../../lib/last-copy.ts";
+import { type Absence, hubTimeOf } from "../../../../lib/last-copy.ts";
 import { isInUse, suppositionOfLoss } from "../../../../lib/losses.ts";
 import { call, callOk, type InputOf, segment, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
@@ -221,7 +222,7 @@ async function guardLoss(
   return losses;
 }
 
-async function maintain(id: string, options: TargetOptions & WindowOptions): Promise<void> {
+async function maintain(id: string, options: TargetOptions & WindowOptions & Consent): Promise<void> {
   const end: Write = (cluster, input) => cluster.maintenance.$delete(input);
   const ended = "Its open window has ended. If none was open, all its planned windows are cancelled.";
   if (options.end) return (await changesWhileAbsent(id, options, end, ended)) ? undefined : change(id, options, end);
@@ -231,6 +232,9 @@ async function maintain(id: string, options: TargetOptions & WindowOptions): Pro
   const outcome = `It has a window from ${json.starts_at} to ${json.ends_at}.`;
   if (await changesWhileAbsent(id, options, plan, outcome)) return;
   const { target, cluster, input } = await find(id, options);
+  // Here `--force` describes the window, so it gives no consent.
+  if (!replace)
+    await guard(reducedWindows(cluster, json), { yes: options.yes }, "To replace it on purpose, add --replace");
   const changed = await callOk(target, ({ api }) => plan(api.clusters[":id"], input));
   for (const warning of changed.warnings ?? []) progress(`warning: ${warning}`);
   const former = cluster.maintenance;
@@ -241,6 +245,20 @@ async function maintain(id: string, options: TargetOptions & WindowOptions): Pro
       `warning: this has replaced the cluster's other window. To undo that, run: mpreg clusters maintenance ${cluster.cluster_id} --until ${former.ends_at} --from ${former.starts_at}`,
     );
   print(options.json, changed, () => clusterSummary(changed));
+}
+
+/** A window replaces an overlapping one if both are open, or both are planned. Names those that it would not cover. */
+function reducedWindows(cluster: Cluster, wanted: Window & { readonly force?: boolean }): string[] {
+  const [start, end] = [Date.parse(wanted.starts_at), Date.parse(wanted.ends_at)];
+  const isPlanned = start > Date.now();
+  return (cluster.windows ?? []).flatMap(({ starts_at, ends_at, force }) => {
+    const [from, until] = [Date.parse(starts_at), Date.parse(ends_at)];
+    const isReplaced = from < end && start < until && from > hubTimeOf(cluster) === isPlanned;
+    const isCovered = (!isPlanned || start <= from) && until <= end && (wanted.force || !force);
+    return isReplaced && !isCovered
+      ? `${cluster.cluster_id} would lose its ${force ? "absolute " : ""}window from ${starts_at} until ${ends_at}`
+      : [];
+  });
 }
 
 export function windowOf({ from = "now", for: length, until }: WindowOptions, now: number): Window {

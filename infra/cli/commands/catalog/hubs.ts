@@ -1,4 +1,5 @@
 /** `mpreg hubs`: the hubs as the catalog lists them, and what one of them reports about itself. */
+
 import type { Command } from "commander";
 import type { HubStatus, ListedHub } from "../../../../client/answers.ts";
 import { callOk, isTransient, type Target } from "../../../base/api.ts";
@@ -10,6 +11,7 @@ import { percent, properties, table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../../target.ts";
 import { hubLosses } from "../hub-losses.ts";
 import { hubTable } from "../hub-table.ts";
+import { orUnknown } from "../look-up.ts";
 
 const LIMITS_SHOWN = 3;
 
@@ -56,7 +58,7 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
 /** The id is not looked up in the catalog, which may no longer list a hub that deletions still wait for. */
 async function remove(id: string, options: TargetOptions & Consent): Promise<void> {
   const target = await resolveTarget(options, "admin");
-  await guard(await hubLosses(target, id), options, `To keep that data, start ${id} again`);
+  await guard(await orUnknown(hubLosses(target, id)), options, `To keep that data, start ${id} again`);
   const removed = await callOk(target, ({ admin }) => admin.hubs[":id"].$delete({ param: { id }, header: {} }));
   print(options.json, removed, () => `${id} counts as left. Remove it from the federation file too, if it is there.`);
 }

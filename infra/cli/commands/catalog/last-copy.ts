@@ -5,32 +5,38 @@ import type { UseView } from "../../../../hub-core/services/traffic/answers.ts";
 import * as rule from "../../../../lib/last-copy.ts";
 import type { Target } from "../../../base/api.ts";
 import { progress } from "../../output.ts";
-import { lookUp, mayView } from "../look-up.ts";
+import { lookUp, mayView, mustRead, mustView } from "../look-up.ts";
 
 const PAGE = "20";
 const MOST_SERVICES = 20;
 
-/** Names each of the cluster's services that has no other healthy cluster. */
+/** Names each of the cluster's services that has no other healthy cluster, or for which that is unknown. */
 export async function lastCopyLosses(
   target: Target,
   cluster: rule.Offering,
   absence?: rule.Absence,
 ): Promise<string[]> {
+  const { losses, unknown } = await lastCopy(target, cluster, absence);
+  return [...losses, ...unknown];
+}
+
+/** Prints the notes of the result. */
+export async function lastCopy(target: Target, cluster: rule.Offering, absence?: rule.Absence): Promise<rule.LastCopy> {
   const reads: rule.Reads = {
     page: (filter) => pageOf(target, filter),
     readiness: (hub, id) => readinessOf(target, hub, id),
   };
-  const { losses, notes } = await rule.lastCopy(reads, cluster, absence);
-  for (const note of notes) progress(`note: ${note}`);
-  return losses;
+  const found = await rule.lastCopy(reads, cluster, absence);
+  for (const note of found.notes) progress(`note: ${note}`);
+  return found;
 }
 
-/** The latest checks of a cluster, which only its own hub knows. */
+/** The latest checks of a cluster, which only its own hub knows. Throws if they cannot be read. */
 export async function readinessOf(target: Target, hub: string, id: string): Promise<UseView["readiness"]> {
-  if (!mayView(target)) return undefined;
+  mustView(target);
   const query = { cluster: id, hubs: "own" } as const;
-  const use = await lookUp(target, ({ api }) => api.traffic.use.$get({ query }), hub);
-  return use?.views.find((view) => view.readiness)?.readiness;
+  const use = await mustRead(target, ({ api }) => api.traffic.use.$get({ query }), hub);
+  return use.views.find((view) => view.readiness)?.readiness;
 }
 
 export async function withOpenServices(target: Target, cluster: Cluster): Promise<Cluster> {

@@ -41,7 +41,7 @@ test("a rejected ballot fails with the hubs' reasons", async () => {
     method === "POST"
       ? [202, ballot("pending")]
       : [200, ballot("rejected", [{ hub_id: "a", vote: "no", reason: "2 clusters of east are in service" }])];
-  const { error } = await edge.run("regions", "remove", "east", "--token", "t");
+  const { error } = await edge.run("regions", "remove", "east", "--token", "t", "--yes");
   expect(error?.message).toContain("did not agree (rejected); east is unchanged");
   expect(error?.message).toContain("a: 2 clusters of east are in service");
 });

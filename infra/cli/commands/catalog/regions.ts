@@ -1,4 +1,5 @@
 /** `mpreg regions`: lists regions, and removes or adds one by ballot. */
+
 import type { Command } from "commander";
 import type { RegistryStatus } from "../../../../client/answers.ts";
 import { callOk, type Target } from "../../../base/api.ts";
@@ -11,6 +12,7 @@ import { mpregLine } from "../../shell.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { regionLosses } from "../hub-losses.ts";
+import { orUnknown } from "../look-up.ts";
 
 interface Region {
   readonly region: string;
@@ -86,7 +88,7 @@ async function list(options: TargetOptions): Promise<void> {
 async function decide(typed: string, value: { state: Region["state"]; force?: boolean }, options: RemoveOptions) {
   const target = await resolveTarget(options, "admin");
   const region = await regionAt(target, typed);
-  if (value.state === "removed") await guard(await regionLosses(target, region), options);
+  if (value.state === "removed") await guard(await orUnknown(regionLosses(target, region)), options);
   const proposal = await passBallot(target, { key: `${PREFIX}${region}`, value }, region, options.stateDir);
   const yes = proposal.votes.filter(({ vote }) => vote === "yes").length;
   const back = mpregLine(value.state === "removed" ? `regions add ${region}` : "regions", options.stateDir);

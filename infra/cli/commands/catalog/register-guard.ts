@@ -12,7 +12,7 @@ import { abandonedServices, isInUse, type Replacement, replacementLosses } from 
 import { segment, type Target } from "../../../base/api.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { spoken } from "../../parse-time.ts";
-import { LOOK_UP_WITHIN_MS, lookUp } from "../look-up.ts";
+import { LOOK_UP_WITHIN_MS, mustRead, readIfPresent, unknownLosses } from "../look-up.ts";
 import { lastCopyLosses } from "./last-copy.ts";
 
 export interface Registration extends Replacement {
@@ -37,30 +37,37 @@ export function registrationIn(body: unknown): Registration | undefined {
   return cluster_id && isComplete ? { ...(given as Registration), cluster_id } : undefined;
 }
 
-/** Undefined if there is none, or if the edge does not say. */
-export function registeredAs(target: Target, id: string): Promise<Cluster | undefined> {
+/** Undefined if there is none. Throws if the edge does not say. */
+export async function registeredAs(target: Target, id: string): Promise<Cluster | undefined> {
   const param = { id: segment(id) };
-  return lookUp(target, ({ api }) => api.clusters[":id"].$get({ param }));
+  return readIfPresent(target, ({ api }) => api.clusters[":id"].$get({ param }));
 }
 
-/** Returns the losses that it has printed. */
+/** Returns the cluster that the registration replaces, and the losses that it has printed. */
 export async function guardRegistration(
   target: Target,
-  before: Cluster | undefined,
   after: Registration,
   consent: Consent,
-): Promise<string[]> {
+): Promise<{ readonly before?: Cluster; readonly warned: readonly string[] }> {
+  const unknown: string[] = [];
+  const ifUnknown = (error: unknown): undefined => void unknown.push(...unknownLosses(error));
+  const before = await registeredAs(target, after.cluster_id).catch(ifUnknown);
   // The edge refuses to replace a declared cluster.
-  if (before?.declared) return [];
+  if (before?.declared) return { before, warned: [] };
   const wrong = wrongEndpoints(target, before, after);
-  if (!before) return guard(wrong, consent).then(() => wrong);
+  if (!before) return guard([...unknown, ...wrong], consent).then(() => ({ warned: wrong }));
   const abandoned = isInUse(before) ? abandonedServices(before, after) : [];
   const losses = await Promise.all([
-    replacementLosses(before, after, after.coordinates || after.region ? undefined : await hubPlaces(target)),
+    replacementLosses(
+      before,
+      after,
+      after.coordinates || after.region ? undefined : await hubPlaces(target).catch(ifUnknown),
+    ),
     lastCopyLosses(target, { ...before, services: abandoned }, "for-good"),
     brokenMove(target, before, after),
     missingHeartbeats(target, before, after),
     wrong,
+    unknown,
   ]);
   const advice =
     (after.namespace ?? DEFAULT_NAMESPACE) === before.namespace
@@ -71,7 +78,7 @@ export async function guardRegistration(
     consent,
     losses[0].length > 0 ? `${advice}. To add a copy, choose another --id` : undefined,
   );
-  return losses.flat();
+  return { before, warned: losses.flat() };
 }
 
 /** These addresses pass a check, so nothing else would keep visitors away from them. */
@@ -101,9 +108,9 @@ export function heartbeatText({ cluster_id: id, ttl_ms = 0 }: Registration): str
   return `${id} loses its clients after ${spoken(ttl_ms)} without a heartbeat, and this command sends none. mpreg agent does`;
 }
 
-async function hubPlaces(target: Target): Promise<Cluster["coordinates"][] | undefined> {
-  const status = await lookUp(target, ({ api }) => api.registry.status.$get());
-  return status?.hubs.map(({ coordinates }) => coordinates);
+async function hubPlaces(target: Target): Promise<Cluster["coordinates"][]> {
+  const status = await mustRead(target, ({ api }) => api.registry.status.$get());
+  return status.hubs.map(({ coordinates }) => coordinates);
 }
 
 /** Tries the new address or check of a service's last healthy cluster from this machine, because a hub checks only what is registered. */

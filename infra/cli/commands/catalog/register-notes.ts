@@ -18,7 +18,7 @@ const POLL_MS: DurationMs = 100;
 type Failure = string | null | undefined;
 
 export async function explainMissingPlace(target: Target, { cluster_id: id }: Registration): Promise<void> {
-  const cluster = await registeredAs(target, id);
+  const cluster = await registeredAs(target, id).catch(() => undefined);
   const where = cluster ? `its hub ${cluster.hub_id} in ${cluster.region}` : "its hub";
   progress(`note: ${id} has no place, so it counts as next to ${where}. If it runs elsewhere, add --place CITY`);
 }
@@ -49,11 +49,11 @@ export async function reportFirstCheck(target: Target, hub: string, sending: Sen
 
 async function lastCheck(target: Target, hub: string, { sent, at, before }: Sending): Promise<Failure> {
   const isNew = ({ age_ms }: { readonly age_ms: DurationMs }): boolean => age_ms <= performance.now() - at;
-  const readiness = await readinessOf(target, hub, sent.cluster_id);
+  const readiness = await readinessOf(target, hub, sent.cluster_id).catch(() => undefined);
   if (readiness?.failed_check) return isNew(readiness.failed_check) ? readiness.failed_check.reason : undefined;
   if (readiness?.fault === null) return isNew(readiness) ? null : undefined;
   // An older hub, and one that is asked with an agent's token, shows a failure only once the cluster is critical.
-  const cluster = await registeredAs(target, sent.cluster_id);
+  const cluster = await registeredAs(target, sent.cluster_id).catch(() => undefined);
   if (!cluster?.check_failing) return before?.check_failing && cluster ? null : undefined;
   // A corrected cluster keeps its predecessor's reason until it has passed several checks.
   return isNew(cluster) && cluster.reason !== before?.reason ? cluster.reason : undefined;

@@ -31,7 +31,7 @@ import { mpregLine } from "../../shell.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { webAddress } from "../../web-address.ts";
 import { cacheWarning } from "./register-cache.ts";
-import { guardRegistration, heartbeatText, registeredAs, registrationIn } from "./register-guard.ts";
+import { guardRegistration, heartbeatText, registrationIn } from "./register-guard.ts";
 import { explainMissingPlace, reportFirstCheck, serviceNotes } from "./register-notes.ts";
 
 interface RegisterOptions extends TargetOptions, Consent {
@@ -112,8 +112,7 @@ async function register(options: RegisterOptions, command: Command): Promise<voi
   // A file may hold anything. The edge validates it.
   const json = body as InputOf<EdgeApi["api"]["clusters"]["$post"]>["json"];
   const sent = registrationIn(json);
-  const before = sent && (await registeredAs(target, sent.cluster_id));
-  const warned = sent ? await guardRegistration(target, before, sent, options) : [];
+  const { before, warned = [] } = sent ? await guardRegistration(target, sent, options) : {};
   const notes = sent ? await serviceNotes(target, sent) : [];
   const sentAt = performance.now();
   const answer = await call(target, ({ api }) => api.clusters.$post({ header: {}, json }));

@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { checksumOf } from "../../backup/documents.ts";
 import { programFor } from "../../program.ts";
 import { testEdge } from "../edge.test-helper.ts";
@@ -43,6 +43,9 @@ test("a backup replaces neither its key nor a join file, and an empty one no dat
   expect(await backUp(keyFile, "a")).toContain("is not a backup");
   expect(await backUp(join(folder, "london.join"), "a")).toContain("is not a backup");
   await writeFile(file, "compressed by a script");
+  expect(await backUp(file)).toContain("add --yes");
+  vi.stubEnv("MPREG_CONFIRM", "0");
+  onTestFinished(() => void vi.unstubAllEnvs());
   for (const names of [[], [], ["a", "b"], ["a"]]) expect(await backUp(file, ...names)).toBeUndefined();
   const before = await readFile(file, "utf8");
   expect(await backUp(file)).toContain("the federation is empty");

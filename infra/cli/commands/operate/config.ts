@@ -26,7 +26,7 @@ import {
 import { mpregLine } from "../../shell.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
-import { hasOnlyRole, lookUp } from "../look-up.ts";
+import { hasOnlyRole, lookUp, mustRead, readIfPresent, unknownLosses } from "../look-up.ts";
 import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { shortValue } from "../values.ts";
 import { PROPOSAL_TIMEOUT, settingLosses } from "./setting-losses.ts";
@@ -89,10 +89,14 @@ async function change(typed: string, text: string | undefined, options: PreviewO
   const target = await resolveTarget(options, options.dryRun ? "viewer" : "admin");
   // No other setting moves clients, or has entries.
   if (name === SPLITS) {
-    const before = await inForce(target, name);
+    const losses: string[] = [];
+    const before: Partial<Setting> = await inForce(target, name).catch((error: unknown) => {
+      losses.push(...unknownLosses(error));
+      return {};
+    });
     await checkServices(target, value, before.value);
     const supposed = { splits: (value ?? null) as Supposition["splits"] };
-    const losses = entryLosses(name, before, value, options);
+    losses.push(...entryLosses(name, before, value, options));
     if (options.dryRun) {
       for (const loss of losses) progress(`warning: ${loss}`);
       return printDryRun(target, supposed, options);
@@ -115,8 +119,8 @@ async function change(typed: string, text: string | undefined, options: PreviewO
 async function inForce(target: Target, name: string): Promise<Partial<Pick<Setting, "value" | "source">>> {
   const input = { param: { key: CONFIG_KEY }, query: { consistency: "stale" } } as const;
   const [stored, reported] = await Promise.all([
-    lookUp(target, ({ api }) => api.state[":key{[^]+}"].$get(input)),
-    hasOnlyRole(target, "viewer") ? undefined : lookUp(target, ({ admin }) => admin.config.$get()),
+    readIfPresent(target, ({ api }) => api.state[":key{[^]+}"].$get(input)),
+    hasOnlyRole(target, "viewer") ? undefined : mustRead(target, ({ admin }) => admin.config.$get()),
   ]);
   const value = name.split(".").reduce<unknown>((each, part) => entriesOf(each)[part], stored?.value);
   if (value !== undefined) return { value, source: "agreed" };

@@ -54,8 +54,8 @@ async function destroy(topology: string | undefined, { dryRun, yes, stateDir, js
   const previous = await previousDeployment(deployable.federation, stateDir);
   const deployed = { name, regions: [...regions, ...(previous?.regions ?? [])] };
   const { steps, foreign, scripts, keptCopies } = await removalOf(account, deployed, replaced);
-  const [bound, stray] = await Promise.all([
-    boundWorkers(account, deployed, scripts, progress),
+  const [{ bound, unknown }, stray] = await Promise.all([
+    boundWorkers(account, deployed, scripts),
     strayRegions(account, deployed).catch((error: unknown) => {
       progress(`note: regions of ${name} that ${named} lacks would go unnoticed. ${messageOf(error)}`);
       return [];
@@ -98,10 +98,7 @@ async function destroy(topology: string | undefined, { dryRun, yes, stateDir, js
   if (steps.length === 0) return finish(`nothing of ${name} is in this account`);
   if (!dryRun) progress(titles.map((title) => `  ${title}`).join("\n"));
   // The question below covers these losses too.
-  await guard(
-    bound.map((each) => `${boundText(each)}, and would fail without it`),
-    { yes: true },
-  );
+  await guard([...bound.map((each) => `${boundText(each)}, and would fail without it`), ...unknown], { yes: true });
   if (dryRun) return finish(titles.join("\n"));
   for (const zone of new Set(Object.values(replaced).map((each) => each.zone)))
     if (!(await mayCreate(account, `/zones/${zone}/dns_records`)))

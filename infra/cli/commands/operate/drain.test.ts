@@ -29,7 +29,7 @@ test("drain takes the hubs of a region and follows them until others have taken 
 test("shutdown passes the timeout and prints the notified hubs", async () => {
   edge.says = ({ method }) =>
     method === "GET"
-      ? [200, { hubs: HUBS }]
+      ? [200, { hubs: HUBS, keys: [] }]
       : [202, { hub_id: "local-nyc", state: "left", clusters: 0, groups: [], requests: 0, told: ["regional-us"] }];
   const { out } = await edge.run("shutdown", "local-nyc", "--wait", "--timeout", "5s");
   expect(out).toBe("local-nyc left; told regional-us\n\nnpx --no-install mpreg undrain local-nyc brings it back\n");

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { testEdge } from "../edge.test-helper.ts";
 
 const GROUPS = ["global", "us-east", "eu-west"];
@@ -119,8 +119,6 @@ test("a restore that finds no room says that it is incomplete", async () => {
 });
 
 test("--replace everything guards what it would overwrite or delete, and only that", async () => {
-  vi.stubEnv("MPREG_CONFIRM", "1");
-  onTestFinished(() => void vi.unstubAllEnvs());
   vi.spyOn(process.stderr, "write").mockReturnValue(true);
   const whole = await withSections();
   const restore = async (counts: object, ...flags: string[]) => {

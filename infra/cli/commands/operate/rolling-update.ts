@@ -8,7 +8,7 @@ import { type Outcome, rollingUpdate, type UpdatedRegion } from "../../../base/r
 import { readFederationState } from "../../../local/federation-state.ts";
 import { oneAtATime } from "../../../local/one-at-a-time.ts";
 import { deployedFleet, type Fleet, localFleet } from "../../fleets.ts";
-import type { Consent } from "../../guard.ts";
+import { type Consent, guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { regionNamed, separateNames } from "../../parse-name.ts";
 import { FEDERATION_FILE, projectFederation } from "../../project.ts";
@@ -70,9 +70,9 @@ async function update(named: string | undefined, typed: RollingUpdateOptions): P
   if (options.dryRun) return plan(regions, installer.build, options);
   const chosen = regions.filter(({ id }) => only?.includes(id) ?? true);
   const ids = chosen.map(({ id }) => id);
-  // This asks nothing, because the drain may be that of an earlier run, which this one continues.
+  // The drain of an interrupted update looks like that of an operator.
   const drained = (await Promise.all(chosen.map(stateOf))).flatMap(({ draining }) => draining);
-  if (drained.length > 0) progress(`warning: the update ends the drain of ${drained.join(", ")}`);
+  if (drained.length > 0) await guard([`the update ends the drain of ${drained.join(", ")}`], options);
   await platformSays(async () => fleet.prepare?.(ids, options));
   const undrain = ({ id, url }: UpdatedRegion): string =>
     mpregLine(`undrain ${quoted(id)}${topology === undefined ? "" : ` --url ${quoted(url)}`}`, options.stateDir);

@@ -1,4 +1,5 @@
 /** `mpreg shutdown`: gracefully shuts down a hub, or all hubs of a region. */
+
 import type { Command } from "commander";
 import { CommandError } from "../../../base/errors.ts";
 import {
@@ -14,6 +15,7 @@ import { endSteps, print, step } from "../../output.ts";
 import { mpregLine } from "../../shell.ts";
 import { accessOf, resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { shutdownLosses } from "../hub-losses.ts";
+import { orUnknown } from "../look-up.ts";
 import { guardChange } from "../preview.ts";
 import { waitOf } from "./drain.ts";
 
@@ -38,7 +40,7 @@ async function shutdown(name: string, options: ShutdownOptions): Promise<void> {
   const access = accessOf(target);
   const hubs = await hubsNamed(target, name, options.stateDir);
   const ids = hubs.map(({ hub_id }) => hub_id);
-  await guardChange(target, { drain_hubs: ids, services: [] }, options, await shutdownLosses(target, ids));
+  await guardChange(target, { drain_hubs: ids, services: [] }, options, await orUnknown(shutdownLosses(target, ids)));
   const latest = new Map<string, Departure>();
   const progress = (answer: Departure): void => {
     latest.set(answer.hub_id, answer);

@@ -432,7 +432,7 @@ async function surveyRegions(
     );
   await refuseLosses(federation, all, { previous, token }, options);
   const change = { previous, next: federation, regions: running.map(({ id }) => id) };
-  const losses = [...renewal.losses, ...(await bindingLosses(account, change, progress))];
+  const losses = [...renewal.losses, ...(await bindingLosses(account, change))];
   const founding = !founded && all.length === federation.regions.length ? all : [];
   return { all, wanted, founding, isCutApart: renewal.isCutApart, losses };
 }

@@ -19,7 +19,7 @@ import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
 import { lastCopyLosses } from "../catalog/last-copy.ts";
 import { registeredAs } from "../catalog/register-guard.ts";
-import { lookUp } from "../look-up.ts";
+import { lookUp, unknownLosses } from "../look-up.ts";
 import { awaitSpread, LONGEST_SPREAD_MS, waitOut } from "../spread.ts";
 
 interface RevokeOptions extends TargetOptions, Consent {
@@ -100,7 +100,13 @@ async function subjectLosses(target: Target, typed: string): Promise<string[]> {
     return [
       `every Worker with the binding ${subject} would lose its services and keys, until you run mpreg token unrevoke --subject ${quoted(subject)}`,
     ];
-  const cluster = await lookUp(target, ({ api }) => api.clusters[":id"].$get({ param: { id: segment(subject) } }));
+  const ofAgent = await registeredAs(target, subject).then(
+    (cluster) =>
+      cluster?.ttl_ms
+        ? [`the agent of the cluster ${subject} probably has such a token. That cluster would then lose its clients`]
+        : [],
+    unknownLosses,
+  );
   return [
     ...(isNamed(claimsOf(target.token ?? "")?.sub)
       ? ["the token with which you run this command would be revoked too"]
@@ -108,9 +114,7 @@ async function subjectLosses(target: Target, typed: string): Promise<string[]> {
     ...(isNamed(process.env.USER)
       ? [`every token that you have issued without --subject would be revoked, also those that programs use`]
       : []),
-    ...(cluster?.ttl_ms
-      ? [`the agent of the cluster ${subject} probably has such a token. That cluster would then lose its clients`]
-      : []),
+    ...ofAgent,
   ];
 }
 
@@ -124,7 +128,7 @@ async function agentLosses(target: Target, typed: string): Promise<string[]> {
     const lost = cluster?.ttl_ms && isInUse(cluster) ? await lastCopyLosses(target, cluster) : [];
     return lost.map((loss) => `${loss}, if the agent of ${id} still uses this token`);
   });
-  return (await Promise.all(losses)).flat();
+  return Promise.all(losses).then((all) => all.flat(), unknownLosses);
 }
 
 async function unrevoke(id: string | undefined, options: RevokeOptions): Promise<void> {

@@ -4,6 +4,7 @@ import { noClusterText } from "../../../../hub-core/base/service-name.ts";
 import type { Target } from "../../../base/api.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { lookUp } from "../look-up.ts";
+import { failoverLosses } from "./changed-fields.ts";
 
 /** `planned` is the answer to a dry run. */
 export async function guardApply(target: Target, planned: Applied, consent: Consent, advice: string): Promise<void> {
@@ -14,7 +15,8 @@ export async function guardApply(target: Target, planned: Applied, consent: Cons
   const removals = [...Map.groupBy(lost, ({ kind }) => kind)].map(
     ([kind, own]) => `the namespace ${namespace} would lose ${listed(kind, own)}`,
   );
-  await guard([...strandedLines(planned), ...removals], consent, removals.length > 0 ? advice : undefined);
+  const losses = [...strandedLines(planned), ...removals, ...changes.flatMap(failoverLosses)];
+  await guard(losses, consent, removals.length > 0 ? advice : undefined);
 }
 
 /** An older edge reports none. */

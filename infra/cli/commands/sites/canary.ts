@@ -12,7 +12,7 @@ import { DAY_MS, durationMs, spoken } from "../../parse-time.ts";
 import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
-import { lookUp } from "../look-up.ts";
+import { mustRead, orUnknown } from "../look-up.ts";
 import { awaitSpread } from "../spread.ts";
 
 interface CanaryOptions extends TargetOptions, Consent {
@@ -111,7 +111,7 @@ async function stop(service: string, options: CanaryOptions & { readonly to?: st
 async function clear(service: string, options: CanaryOptions): Promise<void> {
   const query = { namespace: options.namespace };
   const target = await resolveTarget(options, "operator");
-  const losses = await returningVersions(target, options.namespace ?? DEFAULT_NAMESPACE, service);
+  const losses = await orUnknown(returningVersions(target, options.namespace ?? DEFAULT_NAMESPACE, service));
   await guard(losses, options, "Update or remove those clusters first");
   const cleared = await callOk(target, ({ api }) =>
     api.canaries[":service"].$delete({ header: {}, param: { service }, query }),
@@ -122,12 +122,12 @@ async function clear(service: string, options: CanaryOptions): Promise<void> {
 /** Lists the clusters from which only the ended canary keeps clients away. */
 async function returningVersions(target: Target, namespace: string, service: string): Promise<string[]> {
   const [listed, page] = await Promise.all([
-    lookUp(target, ({ api }) => api.canaries.$get({ query: { namespace, service } })),
-    lookUp(target, ({ api }) => api.clusters.$get({ query: { namespace, service, limit: "1000" } })),
+    mustRead(target, ({ api }) => api.canaries.$get({ query: { namespace, service } })),
+    mustRead(target, ({ api }) => api.clusters.$get({ query: { namespace, service, limit: "1000" } })),
   ]);
-  const [canary] = listed?.canaries ?? [];
+  const [canary] = listed.canaries;
   if (canary?.state !== "stopped" && canary?.state !== "promoted") return [];
-  return (page?.clusters ?? []).flatMap(({ cluster_id, state, services }) => {
+  return page.clusters.flatMap(({ cluster_id, state, services }) => {
     if (state !== "passing" && state !== "warning") return [];
     const version = services.find(({ name }) => name === service)?.version ?? null;
     const isBarred = canary.barred_versions.some((each) => hasVersion(each, version));

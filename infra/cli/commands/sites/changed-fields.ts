@@ -42,22 +42,29 @@ function cityMeant(typed: string, fields: Change["fields"]): string {
   return place && isThere && place.label !== typed ? ` (${place.label})` : "";
 }
 
-export function failoverWarnings({ action, kind, name, fields }: Change): string[] {
-  if (action === "change" && fields.some(({ field, from }) => field === "delivery" && from === "dns"))
+/** Names the protection that a site or a service loses. Each loss is one clause, as the guard expects. */
+export function failoverLosses({ action, kind, name, fields }: Change): string[] {
+  if (action !== "change") return [];
+  if (fields.some(({ field, from }) => field === "delivery" && from === "dns"))
     return [
-      `warning: on Cloudflare, ${name} does not fail over until the site script has it. Run mpreg deploy with delivery: proxy in the sites file`,
+      `on Cloudflare, ${name} does not fail over until the site script has it. Run mpreg deploy with delivery: proxy in the sites file`,
     ];
-  // A service enters or leaves the rule of one active cluster at once, without the wait of a change.
-  const failover = action === "change" && kind === "service" && fields.find(({ field }) => field === "failover");
-  const losesPromotion =
-    action === "change" && fields.some(({ field, to }) => field === "promotion.type" && to === null);
-  if (!failover)
-    return losesPromotion
-      ? [`warning: without a promotion, a former primary of ${name} is a standby again, also if its data is outdated`]
-      : [];
-  return [
-    failover.to === "single_active"
-      ? `warning: open WebSockets and streams of ${name} stay with their clusters, also in later changes. Restart the application on each cluster to close them`
-      : `warning: without single_active, every healthy cluster of ${name} gets requests, also a standby or a former primary`,
-  ];
+  // A service leaves the rule of one active cluster at once, without the wait of a change.
+  if (kind === "service" && fields.some(({ field, from }) => field === "failover" && from === "single_active"))
+    return [
+      `without single_active, every healthy cluster of ${name} gets requests, also a standby or a former primary`,
+    ];
+  return fields.some(({ field, to }) => field === "promotion.type" && to === null)
+    ? [`without a promotion, a former primary of ${name} is a standby again, also if its data is outdated`]
+    : [];
+}
+
+export function failoverWarnings(change: Change): string[] {
+  const { action, kind, name, fields } = change;
+  const becomesSingle =
+    action === "change" &&
+    kind === "service" &&
+    fields.some(({ field, to }) => field === "failover" && to === "single_active");
+  const open = `open WebSockets and streams of ${name} stay with their clusters, also in later changes. Restart the application on each cluster to close them`;
+  return (becomesSingle ? [open] : failoverLosses(change)).map((line) => `warning: ${line}`);
 }

@@ -11,7 +11,7 @@ import { print, progress } from "../../output.ts";
 import { type Column, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
-import { lookUp } from "../look-up.ts";
+import { mustRead, orUnknown } from "../look-up.ts";
 
 interface DnsOptions extends TargetOptions, Consent {
   readonly namespace?: string;
@@ -59,10 +59,12 @@ async function switchTo(action: keyof typeof SWITCHES, host: string | undefined,
   const json = { namespace: options.namespace, host };
   const target = await resolveTarget(options, "operator");
   const { namespace = DEFAULT_NAMESPACE } = options;
-  const before = await lookUp(target, ({ api }) => api["dns-records"].$get({ query: {} }));
-  const named = (before?.hosts ?? []).filter((each) => host === undefined || each.host === hostName(host));
-  const meant = named.filter((each) => each.namespace === namespace);
-  await guard(meant.flatMap(action === "pause" ? frozenRecords : replacedRecords), options);
+  const isMeant = (each: DnsHost): boolean =>
+    each.namespace === namespace && (host === undefined || each.host === hostName(host));
+  const losses = mustRead(target, ({ api }) => api["dns-records"].$get({ query: {} })).then(({ hosts }) =>
+    hosts.filter(isMeant).flatMap(action === "pause" ? frozenRecords : replacedRecords),
+  );
+  await guard(await orUnknown(losses), options);
   const listed = await callOk(target, ({ api }) => api["dns-records"][action].$post({ header: {}, json }));
   print(options.json, listed, () => listed.hosts.map((each) => `${each.host}: ${SWITCHES[action].result}`).join("\n"));
   if (listed.hosts.some(({ detail }) => detail === UNSHARED)) progress(`warning: ${UNSHARED}`);

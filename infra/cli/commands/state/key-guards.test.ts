@@ -63,11 +63,6 @@ test.each([
   expect(await runGuarded(edge, "state", "put", ...args)).toMatchObject({ hasWritten });
 });
 
-test("a token that may not read the key still writes it", async () => {
-  edge.says = ({ method }) => (method === "GET" ? [403, { status: 403, code: "forbidden" }] : [200, { key: "k" }]);
-  expect(await runGuarded(edge, "state", "put", "k", "1")).toMatchObject({ hasWritten: true, messages: "" });
-});
-
 test.each<[string, object, string, string]>([
   ["k", { value: false }, "open", "k holds a boolean, and would hold a text"],
   ["k", LOCK, "2", "k belongs to the lease L1"],

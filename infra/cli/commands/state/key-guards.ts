@@ -5,13 +5,12 @@ import { editDistance } from "../../../../hub-core/base/config/edit-distance.ts"
 import { booleanIn } from "../../../../hub-core/base/input/boolean-text.ts";
 import { plainNumber } from "../../../../hub-core/base/json/exact-json.ts";
 import { typeChange } from "../../../../lib/losses.ts";
-import { callOk, isTransient, type Target } from "../../../base/api.ts";
+import type { Target } from "../../../base/api.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { type Consent, guard } from "../../guard.ts";
-import { progress } from "../../output.ts";
 import { CONFIG_KEY, lostFields } from "../../settings.ts";
 import { someOf } from "../../table.ts";
-import { LOOK_UP_WITHIN_MS } from "../look-up.ts";
+import { readIfPresent, unknownLosses } from "../look-up.ts";
 
 /** The key that readers get. The API's description leaves out its lease. */
 type PresentKey = Key & { readonly lease?: string | null };
@@ -24,25 +23,35 @@ interface KeyChange extends Consent {
   readonly asText?: boolean | undefined;
 }
 
-/** Needs no quorum. Returns undefined if the key is absent or cannot be read, because the write reports any failure. */
-export async function peek(target: Target, key: string, scope: string | undefined): Promise<PresentKey | undefined> {
-  const keys = keyMethods((made) => callOk(target, made, { timeoutMs: LOOK_UP_WITHIN_MS }));
-  return (await keys.get(key, { consistency: "stale", scope }).catch((error: unknown) => {
-    if (isTransient(error)) progress(`warning: The hubs cannot tell now what ${key} holds, so that is not checked.`);
-  })) as PresentKey | undefined;
+interface Peeked {
+  /** Undefined if the key is absent, or could not be read. */
+  readonly shown?: PresentKey | undefined;
+  /** Has a loss if the key could not be read. */
+  readonly unknown: readonly string[];
+}
+
+/** Needs no quorum. */
+export function peek(target: Target, key: string, scope: string | undefined): Promise<Peeked> {
+  const keys = keyMethods((made) => readIfPresent(target, made) as never);
+  return keys.get(key, { consistency: "stale", scope }).then(
+    (shown) => ({ shown: shown as PresentKey | undefined, unknown: [] }),
+    (error: unknown) => ({ unknown: unknownLosses(error) }),
+  );
 }
 
 export async function guardWrite(
   key: string,
-  before: PresentKey | undefined,
+  { shown: before, unknown }: Peeked,
   value: unknown,
   change: KeyChange,
   moreLosses: readonly string[] = [],
 ): Promise<void> {
   if (!before) {
-    if (change.asText || !isFlag(key) || typeof value !== "string" || !seemsFalse(value)) return;
+    // The hubs refuse `--if-absent` if the key exists.
+    const unseen = change.ifAbsent ? [] : unknown;
+    if (change.asText || !isFlag(key) || typeof value !== "string" || !seemsFalse(value)) return guard(unseen, change);
     const loss = `${key} would hold the text ${value}, for which a boolean flag returns its fallback`;
-    return guard([loss], change, "For a switch, write true or false. For a text, add --as-text");
+    return guard([...unseen, loss], change, "For a switch, write true or false. For a text, add --as-text");
   }
   const { lease } = before;
   const newType = change.ifAbsent ? null : typeChange(before.value, value);
@@ -64,7 +73,8 @@ export async function guardWrite(
   await guard([...losses, ...moreLosses], change, advice);
 }
 
-export async function guardDeletion(before: PresentKey | undefined, change: KeyChange): Promise<void> {
+export async function guardDeletion({ shown: before, unknown }: Peeked, change: KeyChange): Promise<void> {
+  await guard(unknown, change);
   if (!before?.lease || isHolder(before, change) || before.lease === process.env.MPREG_LEASE) return;
   await guard([`${before.key} is in use, because its lease ${before.lease} has not ended. ${LOCK_IS_LOST}`], change);
 }

@@ -37,7 +37,7 @@ test("show prints a proposal with its votes and their reasons", async () => {
 });
 
 test("create sends all flags, and prints the state and how to vote", async () => {
-  edge.says = () => [202, BALLOT];
+  edge.says = ({ method }) => (method === "GET" ? [404, {}] : [202, BALLOT]);
   const flags = ["--ballot", "--threshold", "0.75", "--timeout", "1m", "--group", "eu-west", "--if-version", "4"];
   const { out } = await edge.run("proposals", "create", "config/a", '{"n":1}', ...flags);
   expect(edge.asked[1]).toMatchObject({ method: "POST", url: "/api/consensus/proposals" });

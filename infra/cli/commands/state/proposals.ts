@@ -113,9 +113,10 @@ async function create(key: string, typed: string | undefined, options: CreateOpt
   const input = { header: idempotency(options.idempotencyKey), json: body };
   const scope = scopeOf({ scope: body.group });
   const isOutside = await warnIfOutside(key);
-  const shown = await peek(target, key, scope);
+  const peeked = await peek(target, key, scope);
+  const { shown } = peeked;
   const hidden = shown?.type && `${key} is an eventual key (${shown.type}), which a strong key would hide from readers`;
-  await guardWrite(key, shown, body.value, options, hidden ? [hidden] : []);
+  await guardWrite(key, peeked, body.value, options, hidden ? [hidden] : []);
   const proposal = await callOk(target, ({ api }) => api.consensus.proposals.$post(input), UNTIL_DECIDED);
   print(options.json, proposal, () => {
     if (proposal.state === "rejected" || proposal.state === "expired") return outcome(proposal);

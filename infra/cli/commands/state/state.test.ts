@@ -68,10 +68,10 @@ test.each([
 
 test("an error is printed with its code, and an unknown outcome with retry advice", async () => {
   edge.says = () => [412, { status: 412, code: "version_mismatch", detail: "it has version 4" }];
-  const mismatch = await edge.run("state", "put", "k", "1");
+  const mismatch = await edge.run("state", "put", "k", "1", "--yes");
   expect(mismatch.error).toMatchObject({ exitCode: 1, message: "412 version_mismatch: it has version 4" });
   edge.says = () => [504, { status: 504, code: "outcome_unknown", detail: "no answer", idempotency_key: "k-1" }];
-  const unknown = await edge.run("state", "put", "k", "1");
+  const unknown = await edge.run("state", "put", "k", "1", "--yes");
   expect(unknown.error?.message).toContain("--idempotency-key k-1");
 });
 
@@ -102,7 +102,7 @@ test("a plain value replaces an eventual key; a scope is found in any letter cas
       : [201, { ...KEY, keys: [], next_cursor: null }];
   await edge.run("state", "put", "color", "blue", "--consistency", "Eventual");
   expect(lastWrite()?.body).toEqual({ type: "lww", op: "set", value: "blue" });
-  await edge.run("state", "put", "k", "1", "--scope", "EU_West");
+  await edge.run("state", "put", "k", "1", "--scope", "EU_West", "--yes");
   expect(lastWrite()?.url).toContain("scope=region%3Aeu-west");
   await edge.run("state", "list", "--scope", "Global");
   expect(edge.asked.at(-1)?.url).toContain("scope=global");
@@ -115,7 +115,7 @@ test("digits are sent as they were typed, and printed as the edge answers them",
   expect(edge.asked.at(-1)?.text).toBe("1234567890123456789");
   expect(put.out).toContain("\nvalue: 1234567890123456789\n");
   expect((await edge.run("state", "get", "owner/id", "--json")).out).toContain('"value": 1234567890123456789');
-  await edge.run("state", "put", "release/sha", "4e91234");
+  await edge.run("state", "put", "release/sha", "4e91234", "--yes");
   expect(edge.asked.at(-1)?.text).toBe('"4e91234"');
 });
 
@@ -176,9 +176,9 @@ test.each([
   [404, "key_unknown", false],
   [503, "records_missing", true],
   [503, "hub_starting", true],
-])("after %i %s for its lookup, `state put` writes, and warns: %s", async (status, code, isWarned) => {
+])("after %i %s for its lookup, `state put` is refused: %s", async (status, code, isRefused) => {
   const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   edge.says = ({ method }) => (method === "GET" ? [status, { status, code, detail: "" }] : [201, KEY]);
-  expect((await edge.run("state", "put", "hits", "0")).out).toContain("created");
-  expect(stderr.mock.calls.join().includes("cannot tell")).toBe(isWarned);
+  expect((await edge.run("state", "put", "hits", "0")).out.includes("created")).toBe(!isRefused);
+  expect(stderr.mock.calls.join().includes(`could not be looked up (${status} ${code}`)).toBe(isRefused);
 });

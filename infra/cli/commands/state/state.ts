@@ -111,7 +111,8 @@ async function put(key: string, typed: string | undefined, options: WriteOptions
   const { target, ...write } = await writeOf(key, options);
   const isEventual = options.consistency === "eventual";
   const isOutside = await warnIfOutside(key, value);
-  const shown = await peek(target, key, write.scope);
+  const peeked = await peek(target, key, write.scope);
+  const { shown } = peeked;
   if (shown?.consistency === "eventual" && !namesKind(options))
     throw new CommandError(
       `${key} is an eventual key (${shown.type}), which a strong key would hide from readers. Change it with --consistency eventual, reset it with mpreg state delete, or hide it with --consistency strong.`,
@@ -121,8 +122,9 @@ async function put(key: string, typed: string | undefined, options: WriteOptions
   const next = isOperation ? (value as { readonly value?: unknown }).value : value;
   // The hubs refuse an operation of another type, and only a register's operation replaces the whole value.
   const isRegister = shown?.type === (isOperation ? value.type : "lww") && /^(lww|mv)$/.test(shown?.type ?? "");
-  if (!shown || (isEventual ? isRegister && next !== undefined : shown.consistency !== "eventual"))
-    await guardWrite(key, shown, next, options);
+  const mayReplace = !isOperation || /^(lww|mv)$/.test(String(value.type));
+  const replacesShown = isEventual ? isRegister && next !== undefined : shown?.consistency !== "eventual";
+  if (shown ? replacesShown : mayReplace) await guardWrite(key, peeked, next, options);
   let isNew = false;
   const keys = keysAt(target, (status) => (isNew = status === 201));
   const written = (await (isOperation ? keys.apply(key, value as never, write) : keys.put(key, value, write))) as Key;

@@ -1,0 +1,71 @@
+import { describe, expect, test } from "vitest";
+import { testEdge } from "./edge.test-helper.ts";
+import { runGuarded } from "./guarded.test-helper.ts";
+
+const edge = testEdge();
+
+const UNKNOWN = "could not be looked up";
+const CLUSTER = { cluster_id: "web-1", namespace: "default", state: "passing", services: [{ name: "web" }] };
+const OTHER = {
+  ...{ cluster_id: "web-2", hub_id: "b", state_since_at: "", updated_at: "", age_ms: 0 },
+  ...{ services: [{ name: "web", healthy: true }], endpoints: [{ url: "http://b" }], health_check: {} },
+};
+
+describe.each([403, 503])("if a look-up gets %i", (status) => {
+  test.each([
+    "state put limits 5",
+    "state delete limits",
+    "proposals create limits 5",
+    "register --id web-2 --service web --place Dublin --endpoint http://127.0.0.1:1",
+    "clusters drain web-1",
+    "clusters remove web-1",
+    "services promote web web-1",
+    "canary clear web",
+    "dns pause",
+    "dns resume",
+    "hubs remove a",
+    "config set limits.max_clusters 5",
+    "config set consensus.threshold 0.9",
+    "token revoke --subject ada",
+  ])("%s changes nothing", async (line) => {
+    edge.says = ({ url }) =>
+      url === "/api/clusters/web-1" ? [200, CLUSTER] : [status, { status, code: "refused", detail: "Not now." }];
+    const refused = await runGuarded(edge, ...line.split(" "));
+    expect(refused).toMatchObject({ hasWritten: false, messages: expect.stringContaining(UNKNOWN) });
+    expect(refused.messages).toContain("add --yes");
+    expect((await runGuarded(edge, ...line.split(" "), "--yes")).messages).not.toContain("add --yes");
+  });
+});
+
+test("a look-up that is never answered stops the command", async () => {
+  edge.says = ({ method }) => (method === "GET" ? undefined : [200, {}]);
+  const { hasWritten, messages } = await runGuarded(edge, "state", "put", "limits", "5");
+  expect([hasWritten, messages]).toEqual([false, expect.stringContaining(UNKNOWN)]);
+});
+
+test.each([
+  "state put limits 5 --if-absent",
+  'state put hits {"type":"counter","op":"increment"} --consistency eventual',
+])("%s replaces nothing, so it needs no look-up", async (line) => {
+  edge.says = () => [503, { status: 503 }];
+  expect((await runGuarded(edge, ...line.split(" "))).hasWritten).toBe(true);
+});
+
+test("an invalid token is reported as such", async () => {
+  edge.says = () => [401, { status: 401, code: "unauthorized", detail: "The token has expired." }];
+  const { messages } = await runGuarded(edge, "state", "put", "limits", "5");
+  expect(messages).toMatch(/^401 unauthorized: The token has expired\./);
+});
+
+test.each([
+  ["its hub reports its checks", 200, null, true],
+  ["its hub does not report its checks", 503, null, false],
+  ["it is on a page that was not read", 200, "more", false],
+])("the last other copy counts only if it is known to be healthy: %s", async (_, status, next_cursor, hasWritten) => {
+  edge.says = ({ url }) => {
+    if (url.includes("/traffic/use")) return [status, { views: [] }];
+    const clusters = url.includes("state=passing") && !next_cursor ? [OTHER] : [];
+    return [200, url.startsWith("/api/clusters?") ? { clusters, next_cursor } : CLUSTER];
+  };
+  expect(await runGuarded(edge, "clusters", "remove", "web-1")).toMatchObject({ hasWritten });
+});
