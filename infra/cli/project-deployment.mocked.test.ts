@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, describe, expect, test, vi } from "vitest";
@@ -55,6 +55,19 @@ test("a command uses only the regions that have a real address", async () => {
   const url = "https://eu.acme.test";
   expect(await target(withUrl(SHIPPED, url))).toMatchObject({ url, token: expect.any(String), edges: [url] });
   expect([...called]).toEqual([url]);
+});
+
+test("beside wrangler dev, the deployment gets no request unless --url names it", async () => {
+  const url = "https://mpreg-eu-west.acme.workers.dev";
+  mkdirSync(".wrangler/tmp", { recursive: true });
+  writeFileSync(".wrangler/tmp/dev-a.pid", String(process.pid));
+  for (const options of [{}, { token: "a.b.c" }, { region: "eu-west" }])
+    await expect(target(OWN, options)).rejects.toMatchObject({
+      exitCode: EXIT.usage,
+      message: expect.stringMatching(/--url wrangler\n.*--url https:\/\/mpreg-[\w-]+\.acme\.workers\.dev$/),
+    });
+  expect([...called]).toEqual([]);
+  expect(await target(OWN, { url })).toMatchObject({ url, token: expect.any(String) });
 });
 
 test("a subdomain that only contains the placeholder is accepted", async () => {

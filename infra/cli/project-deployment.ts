@@ -13,7 +13,7 @@ import { hubsOf } from "../deploy/plan.ts";
 import { topologyToDeploy } from "./commands/run/plan.ts";
 import { progress } from "./output.ts";
 import { regionNamed } from "./parse-name.ts";
-import { FEDERATION_FILE } from "./project.ts";
+import { FEDERATION_FILE, runsWranglerDev } from "./project.ts";
 import type { TargetOptions } from "./target.ts";
 import { signedTokenAdvice } from "./token-advice.ts";
 
@@ -40,6 +40,15 @@ export async function projectTarget(options: TargetOptions, role: Role): Promise
   const ids = regions.map(({ id }) => id);
   const named = options.region && regionNamed(options.region, ids);
   const chosen = usable(regions.filter(({ id }) => !named || id === named));
+  // A forgotten flag must not send a trial to production, nor a change that is meant for production to wrangler dev.
+  if (await runsWranglerDev())
+    throw usageError(
+      [
+        "wrangler dev runs here, and this command names no federation, so nothing was sent.",
+        "For the federation of wrangler dev, add --url wrangler",
+        `For your deployment, add --url ${chosen[0]?.url}`,
+      ].join("\n"),
+    );
   const answering = chosen.map(async ({ id, url }) => {
     const hubs = await buildsOf({ id, url, hubs: hubsOf(federation, id), ...(token && { token: () => token }) });
     return [...hubs.values()].some((hub) => hub !== null) ? url : Promise.reject();

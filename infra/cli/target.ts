@@ -7,11 +7,11 @@ import { typedValue } from "../../hub-core/base/input/typed-value.ts";
 import type { Target } from "../base/api.ts";
 import { CommandError, usageError } from "../base/errors.ts";
 import { INSTALLED_FILE } from "../base/layout.ts";
+import { quoted } from "../base/quoted.ts";
 import type { Access } from "../base/rollout/hub-duties.ts";
 import type { Role } from "../base/runtime/tokens.ts";
 import { type FederationState, readFederationState, readIntactState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
-import { progress } from "./output.ts";
 import { regionNamed } from "./parse-name.ts";
 import {
   defaultStateDir,
@@ -135,26 +135,29 @@ async function findTarget(options: TargetOptions, role: Role): Promise<Target> {
   const node = await nodeTarget(options, role);
   if (node) return node;
   const deployed = (await readFederationState(options.stateDir)) ? null : await deployedTarget(options, role);
-  if (deployed) return besideWranglerDev(deployed, "the deployment");
+  if (deployed) return deployed;
   const others = projectFederation()
     ? `, or deploy with npx --no-install mpreg deploy${IN_WRANGLER_DEV}`
     : ", run the command in your project's folder, or name an edge with --url";
   const state = await localPlanet(options.stateDir, others);
   const token = options.token ?? (await planetToken(options.stateDir, state, role));
-  const planet =
-    options.region === undefined
-      ? { url: state.url, token, edges: state.regions.map(({ url }) => url) }
-      : { url: regionOf(state, options.region).url, token };
-  return besideWranglerDev(planet, "the local planet");
+  await refuseBesideWranglerDev(options.stateDir);
+  if (options.region !== undefined) return { url: regionOf(state, options.region).url, token };
+  return { url: state.url, token, edges: state.regions.map(({ url }) => url) };
 }
 
-/** Both federations come from the same file, so no answer shows which one has given it. */
-async function besideWranglerDev(target: Target, name: string): Promise<Target> {
-  if (last === undefined && (await runsWranglerDev()))
-    progress(
-      `note: this goes to ${name}. If you mean a federation in the running wrangler dev, add --url ${WRANGLER_DEV}`,
+/**
+ * Both federations come from the same file, so no answer shows which one has given it. A `wrangler dev` that runs only
+ * the user's Worker leaves no doubt. A running command, such as an agent, keeps the federation that it has begun with.
+ */
+async function refuseBesideWranglerDev(stateDir: string): Promise<void> {
+  const isNamed = process.argv.some((arg) => /^--state-dir(=|$)/.test(arg));
+  if (isNamed || last !== undefined || !(await runsWranglerDev())) return;
+  const { developmentTarget } = await import("./wrangler-dev.ts");
+  if (await developmentTarget().catch(() => null))
+    throw usageError(
+      `both wrangler dev and a local planet run here, so nothing was sent.${IN_WRANGLER_DEV}\nFor the local planet, add --state-dir ${quoted(stateDir)}`,
     );
-  return target;
 }
 
 /** A local planet or another state directory comes before the folder's servers. */
