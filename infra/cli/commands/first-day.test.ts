@@ -86,6 +86,17 @@ test.each([
   expect({ warns, starts: messages.includes("--health-port") }).toEqual(expected);
 });
 
+test("a supervisor starts an agent although its look-up fails", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "mpreg-agent-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const cluster = { id: "a", place: "Nairobi", endpoints: ["http://127.0.0.1:1"] };
+  writeFileSync(join(folder, "c.json"), JSON.stringify({ cluster, services: [{ name: "web" }] }));
+  edge.says = () => [503, {}];
+  vi.spyOn(process, "on").mockReturnValue(process);
+  const { messages } = await runGuarded(edge, "agent", "--config", join(folder, "c.json"), "--health-port", "x");
+  expect(messages).toMatch(/^--health-port/);
+});
+
 test.each([
   ["state put shop/closed=true", "mpreg state put shop/closed true"],
   ["state list shop/* --scope global", "a prefix has no wildcards. Run mpreg state list shop/"],

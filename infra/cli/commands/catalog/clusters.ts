@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import type { Cluster } from "../../../../client/answers.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
-import { type Absence, hubTimeOf } from "../../../../lib/last-copy.ts";
+import { type Absence, hubTimeOf, type LastCopy } from "../../../../lib/last-copy.ts";
 import { isInUse, suppositionOfLoss } from "../../../../lib/losses.ts";
 import { call, callOk, type InputOf, segment, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
@@ -18,7 +18,7 @@ import { lookUp } from "../look-up.ts";
 import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
 import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
-import { lastCopyLosses, withOpenServices } from "./last-copy.ts";
+import { lastCopy, withOpenServices } from "./last-copy.ts";
 
 type Write = (cluster: ClusterApi, input: Input) => ReturnType<ClusterApi["drain"]["$post"]>;
 
@@ -196,30 +196,27 @@ async function drainToStop(target: Target, cluster: Cluster, options: WaitOption
   const { cluster_id: id } = cluster;
   let accepted: readonly string[] = [];
   const idle = await drainAndWait(target, cluster, timeoutOf(options), async () => {
-    accepted = await guardLoss(target, cluster, options);
-    return accepted.length > 0;
+    const found = await guardLoss(target, cluster, options);
+    accepted = [...found.losses, ...found.unknown];
+    return found.losses.length > 0;
   });
-  const losses = await lastCopyLosses(target, await withOpenServices(target, cluster));
-  const further = losses.filter((loss) => !accepted.includes(loss));
+  const { losses, unknown } = await lastCopy(target, await withOpenServices(target, cluster));
+  const further = [...losses, ...unknown].filter((loss) => !accepted.includes(loss));
   await guard(further, options, `To serve from it again, run mpreg clusters undrain ${id}`, `${id} stays drained`);
+  const lack = losses.length > 0 ? "no healthy cluster takes" : "it is unknown whether a healthy cluster takes";
   print(options.json, idle, () =>
-    losses.length > 0
-      ? `${id} is drained, and no healthy cluster takes its clients. To serve them again, run mpreg clusters undrain ${id}`
+    losses.length + unknown.length > 0
+      ? `${id} is drained, and ${lack} its clients. To serve them again, run mpreg clusters undrain ${id}`
       : `${id} is drained, and it is safe to stop its application, which should first finish its open requests`,
   );
 }
 
-/** Returns the losses of the services that have no other healthy cluster. */
-async function guardLoss(
-  target: Target,
-  cluster: Cluster,
-  consent: Consent,
-  absence?: Absence,
-): Promise<readonly string[]> {
+async function guardLoss(target: Target, cluster: Cluster, consent: Consent, absence?: Absence): Promise<LastCopy> {
   const open = await withOpenServices(target, cluster);
-  const losses = await lastCopyLosses(target, open, absence);
+  const found = await lastCopy(target, open, absence);
+  const losses = [...found.losses, ...found.unknown];
   await guardChange(target, suppositionOfLoss(open), consent, losses, "Start or repair another copy first");
-  return losses;
+  return found;
 }
 
 async function maintain(id: string, options: TargetOptions & WindowOptions & Consent): Promise<void> {
