@@ -3,6 +3,8 @@ import type { Call, Clocks, Shown, View } from "./history.ts";
 import { type Possibility, possibilities } from "./model.ts";
 
 export const KINDS = [
+  "refused change applied",
+  "new cluster denied",
   "metadata erased",
   "old address back",
   "drain lost",
@@ -19,6 +21,9 @@ export const KINDS = [
 ] as const;
 export type Kind = (typeof KINDS)[number];
 
+/** For this long after a registration, its edge must not deny the cluster. */
+const NEW_FOR_MS = 10_000;
+
 export function check(calls: readonly Call[], views: readonly View[], clocks: Clocks): Kind[] {
   const wrong = new Set<Kind>();
   const clusters = [...new Map(views.map(({ cluster }) => [JSON.stringify(cluster), cluster])).values()];
@@ -32,10 +37,13 @@ export function check(calls: readonly Call[], views: readonly View[], clocks: Cl
           ? differences(cluster, possible)
           : absence(cluster !== null, own, foreign, possible, clocks);
       for (const kind of kinds) wrong.add(kind);
+      if (kinds.length > 0 && followsRefusal(cluster?.namespace === namespace ? cluster : null, own, clocks))
+        wrong.add("refused change applied");
       const isExplained = kinds.length === 0 || kinds.includes("loser not told");
       if (!isExplained && foreign.length > 0) wrong.add("changed by another namespace");
     }
     if (own.some((call) => changesIdentity(call, own))) wrong.add("identity changed");
+    if (own.some((call) => deniesNewCluster(call, own))) wrong.add("new cluster denied");
   }
   if (new Set(clusters.map((each) => JSON.stringify(each && { ...each, metadata: null }))).size > 1)
     wrong.add("hubs disagree");
@@ -60,6 +68,26 @@ function differences(cluster: Shown, possible: readonly Possibility[]): Kind[] {
     return [kinds];
   });
   return all.sort((a, b) => a.length - b.length)[0] ?? ["back after removal"];
+}
+
+/** True if the cluster's state would be right, had one of the refused requests been accepted. */
+function followsRefusal(cluster: Shown | null, own: readonly Call[], clocks: Clocks): boolean {
+  return own.some((call, index) => {
+    if (call.outcome !== "refused") return false;
+    const possible = possibilities(own.with(index, { ...call, outcome: "unknown" }), clocks);
+    return cluster ? differences(cluster, possible).length === 0 : possible.some(({ definition }) => !definition);
+  });
+}
+
+/** True if an edge has denied a cluster that it had just registered, and that no request can have removed since. */
+function deniesNewCluster(call: Call, own: readonly Call[]): boolean {
+  if (call.code !== "cluster_unknown" || call.edge === undefined) return false;
+  return own.some(({ edge, registration, start, end }) => {
+    if (registration === undefined || edge !== call.edge || call.start < end || call.start > end + NEW_FOR_MS)
+      return false;
+    const mayFollow = (other: Call): boolean => other.outcome === "unknown" || other.end >= start;
+    return !own.some((other) => mayHaveRemoved(other) && other.start <= call.end && mayFollow(other));
+  });
 }
 
 /** Judges that a namespace does not have the id. `isTaken` says that another namespace has it. */

@@ -24,6 +24,8 @@ export interface Answer {
 export interface Call extends Request, Answer {
   /** The hub that answered, or else the hub that was asked. */
   readonly hub: string;
+  /** The edge that got the request. It is set only in runs in which no hub is cut off or loses its memory. */
+  readonly edge?: string;
   readonly start: number;
   readonly end: number;
   /** True if the request was acknowledged, but a lost disk may have taken it. */

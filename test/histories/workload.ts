@@ -67,9 +67,9 @@ export interface Subject {
   readonly calls: Call[];
 }
 
-/** A fault that separates the hubs in `away` from the others. They keep running only in a partition. */
+/** A fault that separates the hubs in `away` from the others. A pause or a kill stops them. */
 export interface Separation {
-  readonly kind: "partition" | "pause" | "kill";
+  readonly kind: "partition" | "pause" | "kill" | "slowness";
   readonly away: readonly string[];
   readonly start: number;
   readonly end: number;
@@ -134,6 +134,8 @@ export interface WorkloadOptions {
   readonly regions: readonly string[];
   /** Whether instances send requests with If-Match. */
   readonly instances: boolean;
+  /** Whether the callers have tokens. Without them, only one namespace may use an id. */
+  readonly hasTokens?: boolean;
   /** The time of day at the start. */
   readonly now: number;
 }
@@ -150,13 +152,13 @@ export class Workload {
   readonly #wrong = new Map<string, Finding>();
   #drawn = 0;
 
-  constructor(random: Random, { ids, prefix, origin, regions, instances, now }: WorkloadOptions) {
+  constructor(random: Random, { ids, prefix, origin, regions, instances, hasTokens = true, now }: WorkloadOptions) {
     this.prefix = prefix;
     this.#random = random;
     this.#now = now;
     this.#origin = origin;
     this.subjects = Array.from({ length: ids }, (_, index): Subject => {
-      const isContested = random.below(5) === 0;
+      const isContested = random.below(5) === 0 && hasTokens;
       const isEarly = random.below(isContested ? 3 : 1) === 0 && random.below(10) > 0;
       const mix = MIXES[random.below(MIXES.length)] as Mix;
       return {

@@ -68,6 +68,7 @@ export const USAGE = `npm run simulate -- [options]
   --snapshots     instead of other faults, disks go back to snapshots and a backup is restored repeatedly; implies --nodes
   --programs      programs use locks and watches through the real client and edges, instead of all other workloads
   --histories     judge the requests about 300 cluster ids (or --clusters) during one minute of faults, on 7 hubs or 11 with --lean
+  --slow          with --histories, send the requests through the real edges, and make the hubs slow instead of other faults
   --no-instances  with --histories, send no request with If-Match
   --turnover      like --histories, but 40 new ids a second replace each other for six minutes, while a region is away
   --jobs N        threads for many seeds (default 1)
@@ -118,6 +119,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
       programs: { type: "boolean", default: false },
       turnover: { type: "boolean", default: false },
       histories: { type: "boolean", default: false },
+      slow: { type: "boolean", default: false },
       "no-instances": { type: "boolean", default: false },
       jobs: { type: "string", default: "1" },
       trace: { type: "boolean", default: false },
@@ -143,7 +145,9 @@ export function parseCli(args: readonly string[]): CliOptions | string {
   const oldProtocol = values["old-protocol"] === undefined ? null : Number(values["old-protocol"]);
   if (oldProtocol !== null && !RELEASED_PROTOCOLS.includes(oldProtocol))
     return `--old-protocol ${values["old-protocol"]}: one of ${RELEASED_PROTOCOLS.join(", ")}`;
-  const { turnover } = values;
+  const { turnover, slow } = values;
+  if (slow && (!values.histories || turnover || values.nodes || values.group))
+    return "--slow needs --histories and regions of Durable Objects, so leave out --group, --nodes and --turnover";
   const histories = values.histories || turnover;
   const mode = turnover ? "--turnover" : "--histories";
   const other = OTHER_MODES.find((name) => values[name]);
@@ -197,7 +201,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
     snapshots: values.snapshots,
     programs: values.programs,
     turnover,
-    histories: histories && !turnover ? { ids: clusters ?? 300, instances: !values["no-instances"] } : null,
+    histories: histories && !turnover ? { ids: clusters ?? 300, instances: !values["no-instances"], slow } : null,
     profile,
     jobs,
     trace,

@@ -43,6 +43,8 @@ export const HISTORY_FAULTS: readonly string[] = [
 export interface HistoryOptions {
   readonly ids: number;
   readonly instances: boolean;
+  /** The requests pass the real edges, and slow hubs are the only fault. */
+  readonly slow?: boolean;
 }
 
 /** Requests come in bursts, because hubs then gossip them in few frames. It also makes some of them race. */
@@ -71,7 +73,7 @@ export class Histories {
     this.#boundMs = boundMs;
     this.#groups = new Groups(world);
     world.watchers.push((hub, _event, _effects, durable) => this.#groups.record(hub, durable));
-    this.#skewMs = this.#random.pick(SKEWS_MS) ?? 0;
+    this.#skewMs = options.slow ? 0 : (this.#random.pick(SKEWS_MS) ?? 0);
     // In the other seeds, the hubs that remain during a fault have no room for all clusters.
     const maxClusters = this.#random.below(6) > 0 ? options.ids : Math.ceil((2 * options.ids) / world.hubs.length);
     for (const hub of world.hubs) {
@@ -83,7 +85,9 @@ export class Histories {
     const now = Math.floor(world.clock.now);
     this.workload = new Workload(world.random("requests"), {
       ...options,
-      prefix: "web",
+      // An edge remembers the owners of ids beyond the end of a run.
+      prefix: options.slow ? `web${world.seed}` : "web",
+      hasTokens: !options.slow,
       origin: "https://app.example",
       regions,
       now,
@@ -115,8 +119,13 @@ export class Histories {
 
     for (const subject of workload.subjects) this.#send(subject, workload.last(subject));
     world.run(1_000);
+    this.conclude();
+  }
+
+  /** Lets the hubs agree, and throws if any history is wrong. */
+  conclude(): void {
     this.#settle();
-    const [first, ...others] = workload.tally().wrong;
+    const [first, ...others] = this.workload.tally().wrong;
     if (first)
       throw new Violation("decisions-hold", `${first.id} (${first.kinds.join(", ")}) and ${others.length} more`);
   }

@@ -46,10 +46,16 @@ export async function runSeed(
     ...(options.trace ? { print: (line: string) => console.log(line) } : {}),
     ...(progress ? { progress } : {}),
   };
-  // Only this mode loads the edge, which takes longer than a short run.
-  const outcome = options.programs
-    ? await (await import("./programs/run.ts")).simulatePrograms(given, options.profile)
-    : simulate(given, options.kernel ? kernelHubs : realHubs);
+  let outcome: Outcome;
+  // Only these modes load the edge, which takes longer than a short run.
+  if (options.programs) outcome = await (await import("./programs/run.ts")).simulatePrograms(given, options.profile);
+  else if (options.histories?.slow)
+    outcome = await (await import("./programs/slow-hubs.ts")).simulateSlowHubs(
+      given,
+      options.histories,
+      options.profile,
+    );
+  else outcome = simulate(given, options.kernel ? kernelHubs : realHubs);
   return { outcome, realMs: performance.now() - start };
 }
 

@@ -308,7 +308,7 @@ function teller(world: World, { progress }: SimulationOptions): (phase: Progress
   return (phase, fraction) => progress?.({ phase, simulatedMs: world.elapsed, fraction });
 }
 
-function settlingTime(world: World): DurationMs {
+export function settlingTime(world: World): DurationMs {
   const largest = world.hubs.length;
   return Math.max(...world.hubs.map((hub) => convergenceBound(hub.config, Math.min(largest, 200))));
 }

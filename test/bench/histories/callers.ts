@@ -1,13 +1,13 @@
 /** Sends the requests of `test/histories` through the HTTP API, and reads every hub's answers. */
 import pLimit from "p-limit";
 import { MAX_PAGE } from "../../../hub-core/base/page-size.ts";
-import { type Coordinates, unreachable } from "../../../hub-core/base/types.ts";
+import type { Coordinates } from "../../../hub-core/base/types.ts";
 import type { Answer, Request } from "../../histories/history.ts";
+import { httpOf } from "../../histories/http.ts";
 import {
   answerOf,
   type ClusterBody,
   type ClusterPage,
-  hubNextTo,
   NAMESPACES,
   NOTHING_THERE,
   type Reading,
@@ -57,19 +57,15 @@ export class Callers {
 
   /** Sends a request to the edge of `region`, and records its answer. */
   async send(workload: Workload, subject: Subject, request: Request, region: string): Promise<void> {
-    const [method, path, body] = this.#httpOf(workload, subject, request);
-    const headers = {
-      authorization: `Bearer ${this.#tokens.get(request.namespace)}`,
-      ...(body && { "content-type": "application/json" }),
-      ...(request.instance !== undefined && { "if-match": `"${request.instance}"` }),
-    };
-    const url = `${this.#planet.region(region).url}/api/clusters${path}`;
+    const { path, ...init } = httpOf(workload, subject, request, this.#hubs);
+    const headers = { ...init.headers, authorization: `Bearer ${this.#tokens.get(request.namespace)}` };
+    const url = this.#planet.region(region).url + path;
     const start = Date.now();
     const record = (hub: string, answer: Answer): void =>
       void subject.calls.push({ ...request, ...answer, hub, start, end: Date.now() });
     try {
       const signal = AbortSignal.timeout(PATIENCE_MS);
-      const response = await fetch(url, { method, headers, body: body ? JSON.stringify(body) : null, signal });
+      const response = await fetch(url, { ...init, headers, signal });
       const text = await response.text();
       record(response.headers.get("x-mpreg-hub") ?? region, answerOf(response.status, text ? JSON.parse(text) : null));
     } catch (error) {
@@ -116,34 +112,5 @@ export class Callers {
       readings.push({ hub, clusters, routes: routes.filter((route) => route !== null) });
     }
     return readings;
-  }
-
-  #httpOf(workload: Workload, subject: Subject, request: Request): [method: string, path: string, body?: object] {
-    const { id, region, service, ttlMs } = subject;
-    const { kind, namespace, address, metadata, window = 0 } = request;
-    switch (kind) {
-      case "register": {
-        const hubs = this.#hubs.filter((hub) => hub.region === region);
-        const coordinates = hubNextTo(request, hubs)?.coordinates;
-        const offer = { endpoints: [{ url: address }], services: [{ name: service }], metadata: { release: metadata } };
-        const life = { ttl_ms: ttlMs, deregister_after_ms: 0 };
-        return ["POST", "", { cluster_id: id, namespace, region, coordinates, ...offer, ...life }];
-      }
-      case "heartbeat":
-        return ["PUT", `/${id}/heartbeat`, {}];
-      case "drain":
-      case "undrain":
-        return ["POST", `/${id}/${kind}`];
-      case "window": {
-        const [starts_at, ends_at] = [workload.startOf(window), window].map((time) => new Date(time).toISOString());
-        return ["POST", `/${id}/maintenance`, { starts_at, ends_at, replace: true }];
-      }
-      case "end-window":
-        return ["DELETE", `/${id}/maintenance`];
-      case "remove":
-        return ["DELETE", `/${id}`];
-      default:
-        return unreachable(kind);
-    }
   }
 }

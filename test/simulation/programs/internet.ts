@@ -4,6 +4,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { Env } from "../../../durable-objects/deployment/index.ts";
 import { type RpcMessage, received, sent } from "../../../durable-objects/rpc-message.ts";
 import { takingSyncs } from "../../../durable-objects/sync-call.test-helper.ts";
+import type { CallTimes } from "../../../durable-objects/waits.ts";
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { Question } from "../../../hub-core/hub/index.ts";
 import { handle } from "../../../workers/edge/app.test-helper.ts";
@@ -30,6 +31,11 @@ export class Internet {
   readonly silent = new Set<string>();
   /** Each request so far, as `HOST METHOD URL`. */
   readonly requests: string[] = [];
+  /** Chooses the isolate of an edge that gets a request. Each number has its own memory. */
+  pickIsolate: () => number = () => 0;
+  /** Whether calls pass a hub's queue, which drops those that the edge no longer waits for. */
+  hasDeadlines = false;
+  readonly #isolates = new Map<string, Env>();
   readonly #world: World;
   readonly #loop: EventLoop;
   readonly #hosts: ReadonlyMap<string, Host>;
@@ -84,7 +90,7 @@ export class Internet {
     this.#world.note(from.name, request.method, url);
     const exchange = async (): Promise<Response> => {
       await this.#travel(from, to);
-      const response = await this.#running.run(to, () => handle(request, to.env as Env, CONTEXT));
+      const response = await this.#running.run(to, () => handle(request, this.#isolateOf(to), CONTEXT));
       const isStream = response.headers.get("content-type") === "text/event-stream";
       const reader = isStream ? response.body?.getReader() : undefined;
       const cancel = (): void => void reader?.cancel().catch(() => undefined);
@@ -103,6 +109,13 @@ export class Internet {
     return Promise.race([exchange(), aborted]);
   }
 
+  /** The edge keeps one isolate for each object of bindings. */
+  #isolateOf({ name, env }: Host): Env {
+    const key = `${name} ${this.pickIsolate()}`;
+    if (!this.#isolates.has(key)) this.#isolates.set(key, { ...env } as Env);
+    return this.#isolates.get(key) as Env;
+  }
+
   /** Never ends on a broken path, as after a firewall has forgotten the connection. */
   #travel(from: Host, to: Host): Promise<void> {
     const { network } = this.#world;
@@ -113,20 +126,22 @@ export class Internet {
 
   #stub(hub: SimHub): object {
     const world = this.#world;
-    const ask = (question: RpcMessage<Question>): Promise<RpcMessage<Reply>> =>
+    const ask = (question: RpcMessage<Question>, _depth?: undefined, times?: CallTimes): Promise<RpcMessage<Reply>> =>
       new Promise((resolve, reject) => {
         if (hub.death?.kind === "process") return reject(new Error("the object was reset"));
         const { caller, ...request } = received<Question>(structuredClone(question));
         const answered = (reply: Reply): void => this.#loop.wake(() => resolve(structuredClone(sent(reply))));
+        const wait = this.hasDeadlines ? times?.waits[0] : undefined;
+        const asking = { ...(caller && { caller }), ...(wait && { withinMs: wait.deadline - wait.since }) };
         // The clock calls the hub, because the edge would catch the violation of an invariant.
-        world.clock.after(1, () => world.ask(hub, request, answered, caller && { caller }));
+        world.clock.after(1, () => world.ask(hub, request, answered, asking));
       });
     // With the profile economy, an edge first asks for a socket to wait on (REST-8).
     const fetch = async (): Promise<Response> => new Response(null, { status: 503 });
     return takingSyncs({
       ask,
       fetch,
-      askAll: (all: RpcMessage<Question>[]) => Promise.all(all.map(ask)),
+      askAll: (all: RpcMessage<Question>[]) => Promise.all(all.map((question) => ask(question))),
       gather: async () => undefined,
     });
   }
