@@ -49,6 +49,22 @@ test.each([
 });
 
 test.each([
+  ["hub_unreachable", {}, "outcome_unknown"],
+  ["hub_starting", {}, "cluster_unknown"],
+  ["hub_unreachable", { "if-match": '"1"' }, "cluster_unknown"],
+])("REG-173: a removal that gets %s and then 404, with the headers %j, ends as %s", async (first, headers, code) => {
+  onTestFinished(() => void vi.unstubAllGlobals());
+  vi.stubGlobal("fetch", async (url: string) => {
+    const problem = url.startsWith("http://a")
+      ? { status: 503, code: first }
+      : { status: 404, code: "cluster_unknown" };
+    return Response.json({ ...problem, detail: "" }, { status: problem.status });
+  });
+  const edges = new Edges({ edges: ["http://a", "http://b"], attempts: 2 });
+  expect(await (await edges.send("/api/clusters/web", { method: "DELETE", headers })).json()).toMatchObject({ code });
+});
+
+test.each([
   ["/api/route", 500, 200],
   ["/api/route", 521, 200],
   ["/api/state/k", 530, 200],

@@ -15,6 +15,7 @@ import { isRefusedToken, NOT_RUNNING, problemOf, reasonOf, UnreachableError } fr
 import { hedge } from "./hedge.ts";
 import {
   isChange,
+  isClusterChange,
   isGatewayError,
   isGroupWrite,
   isRead,
@@ -250,9 +251,12 @@ export class Failover {
       if (wait === null) {
         if (outcome.kind === "silent") throw new UnreachableError(this.names, outcome.error);
         const isUnknown = sent.isInDoubt && (isWrite ? !isDone : failure === "overloaded" && isChange(sent));
-        return isUnknown ? outcomeUnknown(sent, await problemOf(outcome.response)) : outcome.response;
+        const isFalseRefusal = sent.isInDoubt && isClusterChange(sent) && isRefusal(outcome.response.status);
+        return isUnknown || isFalseRefusal ? outcomeUnknown(sent, await problemOf(outcome.response)) : outcome.response;
       }
       sent.isInDoubt ||= failure !== "unsent" && leavesDoubt(outcome);
+      sent.isInDoubt ||=
+        isClusterChange(sent) && outcome.kind === "answered" && (await wasUnanswered(outcome.response));
       if (!(await pause(wait, init.signal ?? undefined))) throw init.signal?.reason;
     }
   }
@@ -468,4 +472,14 @@ function bearer(token: Token): string | undefined {
 function leavesDoubt(outcome: Outcome): boolean {
   if (outcome.kind === "silent") return !wasNotSent(outcome.error);
   return outcome.response.status >= 500 && ![503, 521, 523].includes(outcome.response.status);
+}
+
+/** The edge got no result from a hub or a region. Other hubs can still refuse a change that this one has applied. */
+async function wasUnanswered(response: Response): Promise<boolean> {
+  const { code, reached } = await problemOf(response.clone());
+  return code === "hub_unreachable" || (code === "region_unreachable" && reached !== false);
+}
+
+function isRefusal(status: number): boolean {
+  return status >= 400 && status < 500;
 }

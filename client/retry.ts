@@ -92,6 +92,11 @@ export function isChange({ method, path }: Sent): boolean {
   return !isRead(method) && !SIGNS_OF_LIFE.test(path);
 }
 
+/** An instance's changes are left out. It names its registration, and a refusal tells it that this one has ended. */
+export function isClusterChange(sent: Sent): boolean {
+  return isChange(sent) && /^\/api\/clusters(?:[/?]|$)/.test(sent.path) && !sent.headers.has("if-match");
+}
+
 /** Replaces the refusal of a retry, which would wrongly state that the write was not applied. */
 export function outcomeUnknown({ headers }: Sent, refusal: Problem): Response {
   const key = headers.get("idempotency-key");

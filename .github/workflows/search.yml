@@ -40,6 +40,7 @@ jobs:
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --group 7 --minutes 3 --faults all
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 20 --jobs 4 --hubs 6 --regions 5 --minutes 3 --faults none --demand 0.7
           - npm run simulate -- --seed "$(date +%y%m%d)000" --seeds 500 --jobs 4 --histories --lean
+          - npm run simulate -- --seed "$(date +%y%m%d)000" --seeds 200 --jobs 4 --histories --slow
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 6 --minutes 2 --faults old-version,storage-loss --old-protocol 15
           - npm run simulate -- --seed "$(date +%y%m%d)000" --seeds 100 --jobs 4 --turnover --lean
     steps:

@@ -721,7 +721,8 @@ export const ERROR_CODES = {
   owner_unsettled: {
     status: [503],
     retry: "safe",
-    cause: "The hubs have not yet settled which of them owns the cluster.",
+    cause:
+      "The hubs have not yet settled which of them owns the cluster, or one that may have just registered it is silent.",
     remedy: "Retry in a moment.",
   },
   path_invalid: {

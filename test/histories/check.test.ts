@@ -46,7 +46,7 @@ test.each<[title: string, steps: Step[], right: Shown | null, wrong: Shown | nul
   ["a registration keeps the drain", [register(1), DRAIN, register(2)], drained(2), shown(2), ["drain lost"]],
   ["a registration keeps the window", [register(1), WINDOW, register(2)], shown(2, { window: 7 }), shown(2), ["window lost"]],
   ["a window ends", [register(1), WINDOW, { kind: "end-window" }], shown(1), shown(1, { window: 7 }), ["ended window back"]],
-  ["a refusal has no effect", [register(1), { ...DRAIN, outcome: "refused" }], shown(1), drained(1), ["undrain lost"]],
+  ["a refusal has no effect", [register(1), { ...DRAIN, outcome: "refused" }], shown(1), drained(1), ["refused change applied", "undrain lost"]],
   ["an operator's removal clears the drain", [register(1), DRAIN, REMOVE, register(2)], shown(2), drained(2), ["undrain lost"]],
   ["an instance's removal keeps the drain", [register(1), DRAIN, by(1, REMOVE), register(2)], drained(2), shown(2), ["drain lost"]],
   ["an absent cluster can be undrained", [register(1), DRAIN, by(1, REMOVE), UNDRAIN, register(2)], shown(2), drained(2), ["undrain lost"]],
@@ -139,4 +139,12 @@ test("a cluster in a window may be routed to only without a drain, and if its wh
   expect(judgeRoute(false, true)).toEqual([]);
   expect(judgeRoute(false, false)).toEqual(["route does not follow"]);
   expect(judgeRoute(true, true)).toEqual(["route does not follow"]);
+});
+
+test("an edge may deny a cluster that it has just registered only after a removal", () => {
+  const at = (edge: string, step: Step): Step => ({ ...step, edge });
+  const denied: Step = { ...DRAIN, outcome: "refused", code: "cluster_unknown" };
+  expect(judge([at("us", register(1)), at("us", denied)], shown(1))).toEqual(["new cluster denied"]);
+  expect(judge([at("us", register(1)), at("eu", denied)], shown(1))).toEqual([]);
+  expect(judge([at("us", register(1)), unknown(REMOVE), at("us", denied)], null)).toEqual([]);
 });

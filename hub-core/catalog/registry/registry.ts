@@ -679,7 +679,9 @@ export class Registry {
     const rumor = this.#store.newest(origin, key);
     this.#tombstones.changed(origin, key, rumor, now);
     if (origin === this.#o.self.hubId) this.#o.occupancy.changed(key, rumor);
-    if (body?.kind === "cluster") this.absences.holds(body.usedSince);
+    if (body?.kind !== "cluster") return;
+    this.absences.holds(body.usedSince);
+    if (origin !== this.#o.self.hubId) this.#writes.recordArrived(body.clusterId, origin, now);
   }
 
   /** Until its update, a hub has forwarded this hub's records without the fields that it did not know. */

@@ -4,9 +4,11 @@ import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { Request as HubRequest, ReplyTo, RequestOf } from "../../../hub-core/hub/index.ts";
 import { sleep } from "../../../lib/waits.ts";
 import type { HubContext } from "./context.ts";
+import { checkDenial } from "./denials.ts";
 import type { ForwardOptions } from "./forward.ts";
 import { changesRevocation, GROUP, inGroup } from "./group-plans.ts";
-import { hasCode, isIncomplete, outcomeOf } from "./outcome.ts";
+import type { Doubts } from "./hubs.ts";
+import { hasCode, isIncomplete, mayBeApplied, outcomeOf } from "./outcome.ts";
 import { type AskedKind, LISTINGS, policyOf } from "./policies.ts";
 import { type Effect, type Plan, Round } from "./round.ts";
 import { answeredBy } from "./send.ts";
@@ -31,10 +33,24 @@ export function ask(c: HubContext, question: RequestOf<AskedKind>, options: AskO
   // Most requests of a session end at its own hub, and need no round.
   const group = plan === GROUP && "group" in question && !changesRevocation(question) && question.group;
   const own = group && c.env.session?.askOwnHub(group, question, c.env.caller);
+  if (plan.isUncoordinated && effect !== "read") return withoutFalseRefusal(c, question, plan, effect, options);
   if (!own) return inRounds(c, question, plan, effect, options);
   return own.then((asked) =>
     asked.reply.ok ? answeredBy(c, asked) : inRounds(c, question, inGroup(group, asked), effect, options),
   );
+}
+
+/** A refusal says that nothing has changed. After an attempt without a result, the client gets that attempt's error (REG-173). */
+async function withoutFalseRefusal(
+  c: HubContext,
+  question: HubRequest,
+  plan: Plan,
+  effect: Effect,
+  options: AskOptions,
+): Promise<Reply> {
+  const doubts: Doubts = [];
+  const reply = await inRounds(c, question, plan, effect, { ...options, doubts });
+  return reply.ok || mayBeApplied(reply) || !doubts[0] ? reply : answeredBy(c, doubts[0]);
 }
 
 /** How long a request waits for each state that ends by itself. */
@@ -66,23 +82,24 @@ async function inRounds(
   const { addressed, hubs } = c.env;
   const idempotencyKey = "idempotencyKey" in question ? question.idempotencyKey : undefined;
   const mayBePartial = (LISTINGS[question.kind]?.partial ?? "never") !== "never";
-  const run = (): Promise<Reply> =>
-    new Round(c, question, effect, { idempotencyKey, isRead: effect === "read", ...options }, mayBePartial).run(plan);
+  const sending = { idempotencyKey, isRead: effect === "read", ...options };
   const deadlines: Partial<Record<Cause, Millis>> = {};
   const latest = Date.now() + ALL_WAITS_MS;
   for (let pauses = 0; ; pauses++) {
     const startedAt = Date.now();
+    const round = new Round(c, question, effect, sending, mayBePartial);
+    const run = (): Promise<Reply> => round.run(plan);
     const reply = await (plan.isPaced ? hubs.paced(question, run) : run());
     // The sender of an addressed request, such as another edge, decides how to retry.
     const cause = plan.waits && addressed === null ? causeToWait(reply, question, effect) : null;
     // The answer to a write shows the key's whole value, of which a starting hub may lack a part.
     if (reply.ok && reply.synced === false && ["state-eventual-put", "state-eventual-delete"].includes(question.kind))
       return { ...reply, value: { ...(reply.value as object), synced: false } };
-    if (cause === null) return reply;
+    if (cause === null) return checkDenial(round, reply);
     // A slow round must not use up the wait for a new owner, because the client would get a wrong 404.
     deadlines[cause] ??= (cause === "new-owner" ? Date.now() : startedAt) + WAIT_MS[cause];
     const leftMs = Math.min(deadlines[cause], latest) - Date.now();
-    if (leftMs < PAUSE.firstMs) return reply;
+    if (leftMs < PAUSE.firstMs) return checkDenial(round, reply);
     await sleep(Math.min(delayOf(PAUSE, pauses), leftMs));
   }
 }

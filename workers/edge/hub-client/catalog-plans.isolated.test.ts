@@ -24,6 +24,8 @@ const elsewhere =
 const askedIn = (region: readonly string[]) =>
   world.asked.filter(({ hub, question }) => region.includes(hub) && question.kind !== "health").length;
 
+const writesAsked = () => world.asked.filter(({ question }) => !["cluster-get", "health"].includes(question.kind));
+
 async function answerOf(path: string, init: Parameters<typeof world.send>[1] = {}) {
   const response = await world.sendAndWait(path, init);
   const text = await response.text();
@@ -117,9 +119,9 @@ test("REG-98: a heartbeat waits for the record of a cluster's new owner, but not
   world.says = () => (++asked < 5 ? moving : answered({ ttl_ms: null }));
   expect(await answerOf("/api/clusters/c/heartbeat", heartbeat)).toMatchObject({ status: 200 });
   world.says = () => moving;
-  const before = world.asked.length;
+  const before = writesAsked().length;
   expect(await answerOf("/api/clusters/c/heartbeat", heartbeat)).toMatchObject({ status: 404 });
-  expect(world.asked.length - before).toBeLessThanOrEqual(8);
+  expect(writesAsked().length - before).toBeLessThanOrEqual(8);
 });
 
 test.each<[string, (hub: string, isFirst: boolean) => Reply | "dead" | Promise<Reply> | null]>([
@@ -183,7 +185,7 @@ test("ROUTE-70: a strong write goes past a hub that has just started and has no 
 test("after another region timed out, a hub here that has caught up meanwhile answers", async () => {
   world.says = (hub) => {
     if (EU.includes(hub)) return "silent";
-    return askedIn(EU) > 0 ? answered({ ttl_ms: null }) : starting;
+    return world.asked.some((each) => EU.includes(each.hub)) ? answered({ ttl_ms: null }) : starting;
   };
   const heartbeat = { method: "PUT", json: { load: 0.5 } };
   expect(await answerOf("/api/clusters/c/heartbeat", heartbeat)).toMatchObject({ status: 200, by: "local-us" });
@@ -262,7 +264,7 @@ test("REG-76: a decision waits briefly for a registration at another hub", async
   expect(await drain()).toMatchObject({ status: 200 });
   world.says = () => early;
   expect(await drain()).toMatchObject({ status: 404 });
-  expect(world.asked.length).toBeLessThanOrEqual(6);
+  expect(writesAsked().length).toBeLessThanOrEqual(6);
 });
 
 const noKey = refused(404, "key_unknown", "no such key");

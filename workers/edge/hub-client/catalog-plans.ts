@@ -11,15 +11,17 @@ import { answeredBy, sendHere } from "./send.ts";
 /** How long a route waits for hubs that are probably catching up, before it also goes to another region. */
 const DETOUR_AFTER_MS: DurationMs = 1_000;
 
-export const NEAREST: Plan = { attempts: (round) => [here(round)], failure };
+export const NEAREST: Plan = { attempts: (round) => [here(round)], failure, isUncoordinated: true };
 
 /** Prefers this region's hubs of the global group, because they are the first to know of an apply. */
 export const BROADEST: Plan = {
-  *attempts({ c, question }) {
+  *attempts({ c, question, options }) {
     const { addressed, deployment, hubs } = c.env;
-    yield { asked: (addressed === null ? hubs.among(broadestFirst(deployment)) : hubs).ask(question), isFinal: always };
+    const ordered = addressed === null ? hubs.among(broadestFirst(deployment)) : hubs;
+    yield { asked: ordered.ask(question, undefined, options.doubts), isFinal: always };
   },
   failure,
+  isUncoordinated: true,
 };
 
 /** A synced hub, in another region if necessary (ROUTE-70). */
@@ -39,6 +41,7 @@ export const SYNCED: Plan = {
   },
   failure: (round) => partialListing(round) ?? failure(round),
   waits: true,
+  isUncoordinated: true,
 };
 
 /** Like `SYNCED`, with a `Detour`. `catalog` describes the edge's own copy, which decides if the hubs here are down. */

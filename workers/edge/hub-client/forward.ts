@@ -9,6 +9,7 @@ import { USER_AGENT } from "../../../lib/version.ts";
 import { handTraceOn, type Telemetry } from "../../base/telemetry/index.ts";
 import type { HubAccess, HubContext } from "./context.ts";
 import type { Handover } from "./handover.ts";
+import type { Doubts } from "./hubs.ts";
 import { locateHub } from "./locate-hub.ts";
 import { forwardedWithin, isStream } from "./patience.ts";
 
@@ -40,6 +41,7 @@ export interface ForwardOptions {
   readonly instead?: Instead;
   /** Forbids forwarding the client's own write, which a lookup without `instead` would otherwise apply again. */
   readonly isRead?: boolean;
+  readonly doubts?: Doubts | undefined;
 }
 
 export interface Instead {

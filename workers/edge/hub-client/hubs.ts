@@ -29,6 +29,9 @@ interface Tried<K extends RequestKind> {
   readonly reply: ReplyTo<K> | null;
 }
 
+/** Collects the attempts of one write that got no result. Any of them may have been applied, or may be applied later. */
+export type Doubts = Asked[];
+
 /** The replies to one request, by hub. Null means that the hub was silent. */
 type Replies<K extends RequestKind> = Map<HubId, ReplyTo<K> | null>;
 
@@ -87,7 +90,7 @@ export class Hubs {
    * Returns the reply of the first hub that is synced and has neither left nor started draining. Falls back to an
    * unsynced hub, then to any hub that replied, and finally to 503 `hub_unreachable`. It asks no hub twice.
    */
-  async ask<K extends RequestKind>(request: RequestOf<K>, withinMs?: DurationMs): Promise<Asked<K>> {
+  async ask<K extends RequestKind>(request: RequestOf<K>, withinMs?: DurationMs, doubts?: Doubts): Promise<Asked<K>> {
     const { candidates, lean } = this.#o;
     // The first candidate keeps its place, because it may own the cluster.
     const isLast = (hub: HubId): boolean => hub !== candidates[0] && lean?.has(hub) === true;
@@ -97,17 +100,22 @@ export class Hubs {
     for (const candidate of lean?.size ? candidates.toSorted((a, b) => +isLast(a) - +isLast(b)) : candidates) {
       // All lean hubs depend on the same full ones.
       if (hasLeanRefused && isLast(candidate)) break;
-      const { hubId, reply } = await this.#ask<K>(candidate, request, withinMs, replies);
+      const { hubId, reply } = await this.#ask<K>(candidate, request, withinMs, doubts, replies);
       if (reply && lean?.has(candidate) && isIncomplete(reply)) hasLeanRefused = true;
       if (!reply && !this.mayPassOn(hubId)) return { hubId, reply: tooSlow(hubId) };
-      if (reply && !hasLeft(reply) && !isIncomplete(reply)) return { hubId, reply };
-      if (reply && (fallback === null || hasLeft(fallback.reply))) fallback = { hubId, reply };
+      if (reply && !hasLeft(request, reply) && !isIncomplete(reply)) return { hubId, reply };
+      if (reply && (fallback === null || hasLeft(request, fallback.reply))) fallback = { hubId, reply };
     }
     return fallback ?? { hubId: candidates[0] ?? "", reply: unreachable(candidates, this.#limit) };
   }
 
-  async askAt<K extends RequestKind>(at: HubId, request: RequestOf<K>, withinMs?: DurationMs): Promise<Asked<K>> {
-    const { hubId, reply } = await this.#ask<K>(at, request, withinMs);
+  async askAt<K extends RequestKind>(
+    at: HubId,
+    request: RequestOf<K>,
+    withinMs?: DurationMs,
+    doubts?: Doubts,
+  ): Promise<Asked<K>> {
+    const { hubId, reply } = await this.#ask<K>(at, request, withinMs, doubts);
     return { hubId, reply: reply ?? unreachable([hubId], this.#limit) };
   }
 
@@ -142,10 +150,11 @@ export class Hubs {
     hubId: HubId,
     request: RequestOf<K>,
     withinMs?: DurationMs,
+    doubts?: Doubts,
     replies: Replies<K> = new Map(),
   ): Promise<Tried<K>> {
     const once = async (hub: HubId): Promise<Tried<K>> => {
-      if (!replies.has(hub)) replies.set(hub, await this.#askOnly<K>(hub, request, withinMs));
+      if (!replies.has(hub)) replies.set(hub, await this.#askOnly<K>(hub, request, withinMs, doubts));
       const reply = replies.get(hub) ?? null;
       // The refusal says that nothing was applied, which a silent hub may have done.
       const mayMislead = reply && isShed(reply) && (await withRules((rules) => rules.priorityOf(request))) !== "read";
@@ -158,7 +167,9 @@ export class Hubs {
     for (const other of full ?? []) {
       if (this.#late.has(other)) continue;
       const tried = await once(other);
-      const isFinal = tried.reply ? !isIncomplete(tried.reply) && !hasLeft(tried.reply) : !this.mayPassOn(other);
+      const isFinal = tried.reply
+        ? !isIncomplete(tried.reply) && !hasLeft(request, tried.reply)
+        : !this.mayPassOn(other);
       if (isFinal) return tried;
     }
     return first;
@@ -172,6 +183,7 @@ export class Hubs {
     hubId: HubId,
     request: RequestOf<K>,
     withinMs = this.#withinMs,
+    doubts?: Doubts,
   ): Promise<ReplyTo<K> | null> {
     const send = (waitedMs: DurationMs): Promise<Reply | null> => {
       const now = Date.now();
@@ -182,7 +194,7 @@ export class Hubs {
       };
       const failed = (error: unknown): Reply | Promise<Reply> =>
         wasNotDelivered(error) ? withRules((rules) => shed(rules.priorityOf(request))) : Promise.reject(error);
-      return this.#attempt(hubId, (stub) => stub.ask(request, wait).then(heard, failed), request, withinMs);
+      return this.#attempt(hubId, (stub) => stub.ask(request, wait).then(heard, failed), request, withinMs, doubts);
     };
     const attempt = (): Promise<Reply | null> => {
       const waitedMs = this.#o.waitedMs?.() ?? 0;
@@ -190,6 +202,11 @@ export class Hubs {
       // The hub must learn how late heartbeats and renewals reach it (LOAD-7).
       return Promise.resolve(withRules((rules) => send(rules.keptAliveBy(request) === null ? 0 : waitedMs)));
     };
+    // A write to a dead hub would leave every request in doubt, so a hub that has been silent must answer a read first.
+    if (doubts && this.#o.load?.isSilent(hubId))
+      return this.#askOnly(hubId, { kind: "health" }, withinMs).then(
+        (sign) => sign && attempt(),
+      ) as Promise<ReplyTo<K> | null>;
     return this.paced(request, attempt) as Promise<ReplyTo<K> | null>;
   }
 
@@ -199,11 +216,14 @@ export class Hubs {
     call: (stub: HubStub) => Promise<Reply>,
     request: HubRequest | null,
     withinMs = this.#withinMs,
+    doubts?: Doubts,
   ): Promise<Reply | null> {
     const { log, metrics } = this.#o.telemetry;
     const ask = (): Promise<Reply> => call(this.#o.stubOf(hubId));
+    const doubt = (): void => void doubts?.push({ hubId, reply: unreachable([hubId], this.#limit) });
     const again = async (error: unknown): Promise<Reply> => {
       if ((request && !mayRepeat(request)) || !wasRestarted(error)) throw error;
+      doubt();
       await sleep(AGAIN_AFTER_MS);
       // `ask` creates a new stub, because a stub stays broken after its object restarts.
       const reply = await ask();
@@ -220,7 +240,10 @@ export class Hubs {
         return false as const;
       });
     const reply = await within(withinMs, answer);
-    if (reply !== null) return reply || null;
+    if (reply) return reply;
+    this.#o.load?.missed(hubId);
+    doubt();
+    if (reply === false) return null;
     metrics.count("edge_hubs_unreachable_total", 1, { reason: "late" });
     this.#late.add(hubId);
     return null;
@@ -228,9 +251,10 @@ export class Hubs {
 }
 
 /** Whether the reply shows that the hub has left or is draining, so that another hub should be tried. */
-function hasLeft(reply: Reply): boolean {
+function hasLeft({ kind }: HubRequest, reply: Reply): boolean {
   if (!reply.ok) return reply.problem.code === "hub_left";
-  return (reply.value as { draining?: unknown } | null)?.draining === true;
+  // In other answers, the field describes a cluster.
+  return kind === "health" && (reply.value as { draining?: unknown } | null)?.draining === true;
 }
 
 function unreachable(hubs: readonly HubId[], limit: string | null): Refusal {

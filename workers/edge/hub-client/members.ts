@@ -143,7 +143,7 @@ function isMember(hub: Placed, group: GroupId): boolean {
   return downGroupOf(hub) === group || upGroupOf(hub) === group;
 }
 
-function isGone({ state }: { readonly state: string }): boolean {
+export function isGone({ state }: { readonly state: string }): boolean {
   return state === "failed" || state === "left";
 }
 

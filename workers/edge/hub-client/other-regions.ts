@@ -73,7 +73,9 @@ export class OtherRegions {
   }
 
   async #send(hub: HubId, { c, question, effect, options }: Round): Promise<Asked> {
-    const absent = effect === "write-once" ? await absenceOf(c, hub) : null;
+    // After a heartbeat to a dead region, its sender could not get the 404 that makes it register again.
+    const mustBeThere = effect === "write-once" || question.kind === "cluster-heartbeat";
+    const absent = mustBeThere ? await absenceOf(c, hub) : null;
     const sending = { withinMs: WITHIN_MS, expires: effect === "write", ...options };
     const asked = absent ?? (await sendTo(c, hub, question, sending));
     const failure = failureIn(asked.reply);

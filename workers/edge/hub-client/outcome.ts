@@ -43,6 +43,11 @@ export function outcomeOf(reply: Reply): Outcome {
   }
 }
 
+/** Whether the error leaves open if the request has been applied. */
+export function mayBeApplied(reply: Reply): boolean {
+  return ["silent", "undecided"].includes(outcomeOf(reply));
+}
+
 /** Whether the reply comes from a hub that is still starting. Waiting does not help once it names `missing_hubs`. */
 export function isIncomplete(reply: Reply): boolean {
   const mark = (reply.ok ? reply.value : reply.problem.extra) as Listing | null | undefined;

@@ -27,6 +27,8 @@ export interface Plan<Question = HubRequest> {
   failure(round: Round<Question>): Reply | Promise<Reply>;
   /** Whether the request waits for starting hubs and for a cluster's next owner. */
   readonly waits?: true;
+  /** Whether each hub decides a write by itself, so that its refusal says nothing about an attempt at another hub. */
+  readonly isUncoordinated?: true;
   /** Whether the whole round takes one place in the queue of listings, because its attempts share a deadline. */
   readonly isPaced?: true;
 }

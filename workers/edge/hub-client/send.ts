@@ -9,7 +9,7 @@ import { logShed } from "../../base/shed.ts";
 import type { HubContext } from "./context.ts";
 import { type ForwardOptions, MAX_REDIRECTS, relay, unsettled } from "./forward.ts";
 import type { Asked, Hubs } from "./hubs.ts";
-import { hasCode } from "./outcome.ts";
+import { hasCode, mayBeApplied } from "./outcome.ts";
 import { DECISION_MS } from "./patience.ts";
 
 /** Writes that any hub can publish, if the cluster's owner cannot be reached. */
@@ -53,7 +53,7 @@ export async function sendHere<K extends RequestKind>(
   question: RequestOf<K>,
   options: ForwardOptions,
 ): Promise<Asked<K>> {
-  const first = await ownerFirst(c.env.hubs, question).ask(question, options.withinMs);
+  const first = await ownerFirst(c.env.hubs, question).ask(question, options.withinMs, options.doubts);
   const asked = await followed(c, question, first, options);
   rememberOwner(question, asked);
   return asked;
@@ -68,7 +68,7 @@ export async function sendTo<K extends RequestKind>(
 ): Promise<Asked<K>> {
   const { hubs, deployment, handover } = c.env;
   if (!deployment.hosted.includes(hub)) return sendElsewhere(c, hub, handover.redirects, options);
-  return followed(c, question, await hubs.askAt(hub, question, options.withinMs), options);
+  return followed(c, question, await hubs.askAt(hub, question, options.withinMs, options.doubts), options);
 }
 
 export function answeredBy<K extends RequestKind>(c: HubContext, { hubId, reply }: Asked<K>): ReplyTo<K> {
@@ -101,7 +101,7 @@ export async function followed<K extends RequestKind>(
       if (!hasCode(there.reply, "region_unreachable")) return there;
       return (await decideWithoutOwner<K>(c, asked.hubId, sentOn(question, redirects), there.reply, options)) ?? there;
     }
-    asked = markLeftOwner(await hubs.askAt(target, sentOn(question, redirects), options.withinMs));
+    asked = markLeftOwner(await hubs.askAt(target, sentOn(question, redirects), options.withinMs, options.doubts));
   }
 }
 
@@ -111,12 +111,12 @@ async function decideWithoutOwner<K extends RequestKind>(
   hub: HubId,
   question: RequestOf<K>,
   failure: Reply,
-  { withinMs }: ForwardOptions,
+  { withinMs, doubts }: ForwardOptions,
 ): Promise<Asked<K> | null> {
   const mayStillArrive = !hasMissedOwner(failure);
   // A stopping instance retries by itself, and its timeout can be shorter than the wait below.
   if (mayStillArrive && (caller.role === "agent" || Object.hasOwn(question, "ifRegistration"))) return null;
-  const here = await hubs.askAt<K>(hub, Object.assign({ withoutOwner: true }, question), withinMs);
+  const here = await hubs.askAt<K>(hub, Object.assign({ withoutOwner: true }, question), withinMs, doubts);
   if (!mayStillArrive) return redirectOf(here.reply) === null ? here : null;
   if (!here.reply.ok) return null;
   // Until its deadline, the request to the owner could undo the client's next decision.
@@ -162,6 +162,7 @@ async function sendElsewhere<K extends RequestKind>(
   options: ForwardOptions,
 ): Promise<Asked<K>> {
   const reply = await relay<AnswerTo<K>>(c, hub, redirects, options);
+  if (mayBeApplied(reply)) options.doubts?.push({ hubId: hub, reply });
   // `hub_unknown` would mislead the client, which never named the redirect target.
   return {
     hubId: hub,

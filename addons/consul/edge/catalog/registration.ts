@@ -133,7 +133,11 @@ function agentOnlyFields(probe: Probe): Record<string, boolean> {
 async function publish(call: Call, { registration, heartbeat }: Publication): Promise<unknown> {
   const id = registration.cluster_id;
   const registered = await call.api.run(registerCluster, { body: registration, headers: ifMatch(identityIn(call)) });
-  await call.api.run(sendHeartbeat, { params: { id }, body: heartbeat });
+  await call.api.run(sendHeartbeat, { params: { id }, body: heartbeat }).catch((error: unknown) => {
+    // A status below 500 would say that nothing has changed.
+    if (!(error instanceof ConsulError) || error.status >= 500) throw error;
+    throw new ConsulError(503, `${id} is registered, but the state of its checks was refused: ${error.message}`);
+  });
   await untilVisible(call, id, (cluster) => cluster !== null && consulPartOf(cluster) === consulPartOf(registration));
   return registered;
 }

@@ -3,7 +3,7 @@ import { UNHEALTHY_THRESHOLD } from "../../../base/checks/outcome.ts";
 import type { ClusterView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../base/problem.ts";
-import type { ClusterId, Millis } from "../../../base/types.ts";
+import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
 import { isGone } from "../../../base/wire/catalog.ts";
 import { type Decisions, MAX_WINDOWS, NO_DECISIONS, type Window } from "../../../base/wire/decisions.ts";
 import { WINDOW_PLANS_SINCE } from "../../../base/wire/versions.ts";
@@ -61,6 +61,7 @@ export class ClusterWrites {
       const reply = register(write, this.#o, ctx);
       const to = redirectedTo(reply);
       if (to !== null) this.#redirects.note(cluster.clusterId, to, ctx.now, this.#o.metrics);
+      else if (reply.ok) this.#redirects.forget(cluster.clusterId);
       return reply;
     }
     const view = this.#o.catalog.cluster(write.clusterId);
@@ -80,10 +81,15 @@ export class ClusterWrites {
     return this.#change(write, view, draft, ctx);
   }
 
-  /** Returns the redirect given to a recent registration, if the cluster's record has not arrived yet. */
+  /** Call when a hub's record of a registered cluster arrives. */
+  recordArrived(id: ClusterId, origin: HubId, now: Millis): void {
+    if (this.#redirects.find(id, now) === origin) this.#redirects.forget(id);
+  }
+
+  /** Returns the redirect of a registration whose record has not arrived yet. A tombstone of the id may be older. */
   whereSent(id: ClusterId, now: Millis): Refusal | undefined {
     const { catalog } = this.#o;
-    const to = catalog.claims.winner(id) ? undefined : catalog.hub(this.#redirects.find(id, now) ?? "");
+    const to = catalog.hub(this.#redirects.find(id, now) ?? "");
     return to && !isGone(to.state) ? redirect(to) : undefined;
   }
 

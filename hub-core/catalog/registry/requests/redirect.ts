@@ -20,7 +20,9 @@ export function redirectedTo(reply: Reply): HubId | null {
 // cluster's record, and is then redirected to the same hub.
 
 /** Gossip normally delivers the cluster's record within this time. */
-const REMEMBERED_MS: DurationMs = 10_000;
+const NEEDED_MS: DurationMs = 10_000;
+/** Slow hubs may need longer, both to answer the registration and to spread it. */
+const REMEMBERED_MS: DurationMs = 30_000;
 const MAX_REDIRECTS = 1_000;
 
 export class RecentRedirects {
@@ -32,9 +34,13 @@ export class RecentRedirects {
     this.#redirects.set(clusterId, { to, at: now });
     for (const [oldest, { at }] of this.#redirects) {
       if (this.#redirects.size <= MAX_REDIRECTS && now - at < REMEMBERED_MS) break;
-      if (now - at < REMEMBERED_MS) drops.dropped("redirects");
+      if (now - at < NEEDED_MS) drops.dropped("redirects");
       this.#redirects.delete(oldest);
     }
+  }
+
+  forget(clusterId: ClusterId): void {
+    this.#redirects.delete(clusterId);
   }
 
   find(clusterId: ClusterId, now: Millis): HubId | undefined {

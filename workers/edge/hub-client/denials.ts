@@ -1,0 +1,59 @@
+/**
+ * Keeps an edge from denying a cluster that it has just registered (REG-174). Gossip can be slower than a client's next
+ * request, which may meet another isolate and another hub. The hub that took the registration either owns the cluster,
+ * or remembers where it has sent it.
+ */
+import { type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import type { ClusterId, HubId } from "../../../hub-core/base/types.ts";
+import type { HubContext } from "./context.ts";
+import { reading } from "./forward.ts";
+import type { Asked } from "./hubs.ts";
+import { isGone } from "./members.ts";
+import { hasCode, outcomeOf } from "./outcome.ts";
+import type { Round } from "./round.ts";
+import { answeredBy, followed, redirectOf, sendTo } from "./send.ts";
+
+/** Returns the round's reply, unless that denies a cluster which another hub of this edge knows, or may know. */
+export function checkDenial({ c, question, options, final }: Round, reply: Reply): Reply | Promise<Reply> {
+  const isDenial = hasCode(reply, "cluster_unknown") && question.kind.startsWith("cluster-");
+  if (!isDenial || !final || !("clusterId" in question) || !question.clusterId || c.env.addressed !== null)
+    return reply;
+  const [clusterId, denier] = [question.clusterId, final.asked.hubId];
+  return askOthers(c, clusterId, denier).then(async (others) => {
+    for (const other of others) {
+      const owner = ownerIn(other);
+      if (owner === null || owner === denier) continue;
+      // Only the owner's answer counts, because the other hub may just have missed a removal.
+      const redirect = refused(421, "redirect", `Ask ${owner}.`, { hub_id: owner, region: "" });
+      const asked = await followed(c, question, { hubId: other.hubId, reply: redirect }, options);
+      if (!hasCode(asked.reply, "cluster_unknown")) return answeredBy(c, asked);
+    }
+    const unheard = others.filter((other) => ["silent", "busy"].includes(outcomeOf(other.reply)));
+    const [awaited] = unheard.length > 0 ? await withoutGone(c, denier, unheard) : [];
+    return awaited ? cannotKnow(clusterId, denier, awaited.hubId) : reply;
+  });
+}
+
+/** A lean hub gets registrations only from a full one. */
+function askOthers({ env }: HubContext, clusterId: ClusterId, denier: HubId): Promise<Asked<"cluster-get">[]> {
+  const { hubs, deployment } = env;
+  const others = hubs.candidates.filter((hub) => hub !== denier && !deployment.lean.has(hub));
+  return Promise.all(others.map((hub) => hubs.askAt<"cluster-get">(hub, { kind: "cluster-get", clusterId })));
+}
+
+function ownerIn({ reply }: Asked<"cluster-get">): HubId | null {
+  return reply.ok ? reply.value.hub_id : redirectOf(reply);
+}
+
+/** A hub that has failed may never return, and an instance registers again only after a 404. */
+async function withoutGone(c: HubContext, denier: HubId, hubs: readonly Asked[]): Promise<readonly Asked[]> {
+  const instead = reading(c, "/api/registry/status");
+  const { reply } = await sendTo<"registry-status">(c, denier, { kind: "registry-status" }, { instead });
+  if (!reply.ok) return hubs;
+  return hubs.filter(({ hubId }) => reply.value.hubs.some((hub) => hub.hub_id === hubId && !isGone(hub)));
+}
+
+function cannotKnow(clusterId: ClusterId, denier: HubId, awaited: HubId): Refusal {
+  const detail = `Hub ${denier} knows no cluster "${clusterId}", but ${awaited} may have just registered it, and does not answer. Nothing was changed. Retry.`;
+  return refused(503, "owner_unsettled", detail, { hub_id: awaited });
+}
