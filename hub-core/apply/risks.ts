@@ -169,8 +169,10 @@ function outlook(edit: Edit, at: "present" | "wanted", catalog: Catalog, actives
   const { namespace, sites } = edit[at].declaration;
   const splits = { ...edit.splits };
   // DNS records follow no canary.
-  for (const { delivery, service } of sites)
-    if (service && delivery === "dns") delete splits[splitKey({ namespace, service })];
+  for (const { delivery, service } of sites) {
+    const key = service && delivery === "dns" && splitKey({ namespace, service });
+    if (key && splits[key]?.[0]?.canary) delete splits[key];
+  }
   const services = new Set(
     [wanted, present].flatMap(({ declaration }) => declaration.services.map(({ name }) => name)),
   );

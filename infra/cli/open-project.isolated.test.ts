@@ -4,6 +4,7 @@ import { syncBuiltinESMExports } from "node:module";
 import os, { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { CLOSED_PORT } from "../../test/ports.ts";
 import { ROOT } from "../base/layout.ts";
 import { inProject, setProjectFolder } from "../base/project-folder.ts";
 import { deployable } from "../deploy/deployable.ts";
@@ -77,8 +78,26 @@ test("apply without a file shows a valid one for the project's namespace", async
   expect(await run("validate-config sites.yaml")).toContain("sites.yaml: ok");
 });
 
+test.each(["apply FILE --yes", "apply FILE --dry-run", "validate-config FILE", "plan --sites FILE"])(
+  "%s refuses a file without a namespace if the folder has one",
+  async (line) => {
+    write({ "shop/src/pages/services.yaml": "services: [{ name: web }]\n" });
+    vi.stubEnv("MPREG_URL", `http://127.0.0.1:${CLOSED_PORT}`);
+    const said = await run(line.replace("FILE", "services.yaml")).catch(({ message }) => message);
+    process.exitCode = undefined;
+    expect(`${said}${errors}`).toMatch(/Write namespace: shop into it.*write namespace: default/);
+  },
+);
+
+test("a split without a namespace is for the folder's", async () => {
+  const offered_by = ["default", "shop"].map((namespace) => ({ namespace, name: "web" }));
+  edge.says = () => [200, { offered_by, value: { routing: { splits: {} } } }];
+  await edge.run("config", "set", "routing.splits", '{"web":[{"version":"2","share":1}]}', "--dry-run", "--json");
+  expect(edge.asked.at(-1)?.body).toEqual({ splits: { "shop/web": [{ version: "2", share: 1 }] } });
+});
+
 test("a path that the user types is relative to the subfolder", async () => {
-  write({ "shop/src/pages/sites.yaml": "sites: []\nservices: [{ name: web }]\n" });
+  write({ "shop/src/pages/sites.yaml": "namespace: default\nsites: []\nservices: [{ name: web }]\n" });
   expect(await run("validate-config sites.yaml")).toContain("sites.yaml: ok");
 });
 

@@ -4,7 +4,7 @@ import type { HubSettings } from "../../client/answers.ts";
 import { fromText } from "../../hub-core/base/config/from-text.ts";
 import { hotSettings } from "../../hub-core/base/config/hot-settings.ts";
 import { bareSchema, knownKeys, schemaAt } from "../../hub-core/base/config/schema-walk.ts";
-import { unitOf } from "../../hub-core/base/config/units.ts";
+import { type Unit, unitOf } from "../../hub-core/base/config/units.ts";
 import { unified } from "../../hub-core/base/input/names.ts";
 import { plainNumber } from "../../hub-core/base/json/exact-json.ts";
 import { usageError } from "../base/errors.ts";
@@ -78,17 +78,31 @@ export function changeableName(typed: string): string {
 
 /** Accepts what the file accepts, except that a time needs its unit, as it does after a flag. */
 export function parseSetting(name: string, text: string): unknown {
-  const path = name.split(".");
-  const schema = schemaAt(hotSettings, path);
-  const unit = schema && unitOf(bareSchema(schema));
   // This call throws, with the same advice as for a flag.
-  if (unit === "seconds" && Number(text) > 0) durationMs(text, name);
-  const { value } = fromText(schema, text, true);
+  if (unitOfSetting(name) === "seconds" && Number(text) > 0) durationMs(text, name);
+  const value = settingIn(name, text);
+  checkSetting(name, value, text);
+  return value;
+}
+
+/** The result may be invalid. */
+export function settingIn(name: string, text: string): unknown {
+  return fromText(schemaAt(hotSettings, name.split(".")), text, true).value;
+}
+
+/** `text` stands for the value in the error. */
+export function checkSetting(name: string, value: unknown, text: string): void {
   const { error } = hotSettings.safeParse(withSetting({}, name, value));
-  if (!error) return value;
+  if (!error) return;
   const reasons = error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
+  const unit = unitOfSetting(name);
   const units = unit ? [`These limits are in ${unit}`] : [];
   throw usageError([`${name} cannot be ${text}`, ...reasons, ...units].join("\n  "));
+}
+
+function unitOfSetting(name: string): Unit | null {
+  const schema = schemaAt(hotSettings, name.split("."));
+  return schema ? unitOf(bareSchema(schema)) : null;
 }
 
 /** A value of `undefined` removes the setting, and also its section if that becomes empty. */
@@ -97,11 +111,6 @@ export function withSetting(agreed: Sections, name: string, value: unknown): Sec
   const { [section]: before, ...others } = agreed;
   const entries = Object.entries({ ...before, [key]: value }).filter(([, each]) => each !== undefined);
   return entries.length === 0 ? others : { ...others, [section]: Object.fromEntries(entries) };
-}
-
-/** The entries of a setting such as `routing.splits` that a new value lacks. A single value has none. */
-export function lostEntries(before: unknown, after: unknown): [name: string, value: unknown][] {
-  return Object.entries(entriesOf(before)).filter(([name]) => !Object.hasOwn(entriesOf(after), name));
 }
 
 /** The paths of the fields, at any depth, that a new value lacks. */

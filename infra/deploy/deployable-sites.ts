@@ -65,17 +65,21 @@ export function addressesOf(hosts: readonly string[]): string[] {
 }
 
 /** Throws `InvalidTopology`. */
-export async function readDeployableSites(files: readonly string[], federation: Federation): Promise<DeployableSites> {
-  return deployableSites(await Promise.all(files.map(readWithoutSecrets)), federation);
+export async function readDeployableSites(
+  files: readonly string[],
+  federation: Federation,
+  folderNamespace?: string,
+): Promise<DeployableSites> {
+  return deployableSites(await Promise.all(files.map((file) => readWithoutSecrets(file, folderNamespace))), federation);
 }
 
 /** A deployment uploads no secret of a sites file, so the variables in header values and `dns.token` need not be set. */
-async function readWithoutSecrets(file: string): Promise<Declaration> {
+async function readWithoutSecrets(file: string, folderNamespace: string | undefined): Promise<Declaration> {
   const text = await readText(file);
   const env = { ...process.env };
   // Errors are reported in batches, so a file with many secrets takes several passes.
   for (;;) {
-    const parsed = parseSitesFile(text, env, pagesBeside(file));
+    const parsed = parseSitesFile(text, env, pagesBeside(file), { folderNamespace });
     if (parsed.ok) return parsed.value.declaration;
     const unset = parsed.errors
       .flatMap(({ path, expected }) => (SECRET_PATH.test(path) && UNSET_VARIABLE.exec(expected)?.[1]) || [])

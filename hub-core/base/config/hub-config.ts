@@ -59,7 +59,7 @@ export const CONFLICT_STRATEGIES = [
 ] as const;
 export type ConflictStrategy = (typeof CONFLICT_STRATEGIES)[number];
 
-/** Traffic splits by service name. The split of a rollout is under the key `NAMESPACE/SERVICE`. */
+/** Traffic splits by `NAMESPACE/SERVICE`, or by a name alone for all namespaces. */
 export type Splits = Readonly<Record<string, readonly Arm[]>>;
 
 /** One arm of a traffic split. It sends a share of the clients to the clusters with this version and these tags. */

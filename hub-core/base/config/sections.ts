@@ -360,7 +360,7 @@ const routing = group({
     convert: resolveSplits,
     hot: true,
     meaning:
-      "For each service, a list of [splits](../guides/ROUTING.md#splits). Each has a `share` from 0 to 1, and a `version` or `tags`.",
+      "For each `NAMESPACE/SERVICE`, a list of [splits](../guides/ROUTING.md#splits). Each has a `share` from 0 to 1, and a `version` or `tags`. A name alone covers all namespaces.",
   }),
 });
 

@@ -39,7 +39,7 @@ export function splitKey({ namespace, service }: { readonly namespace: string; r
   return `${namespace}/${service}`;
 }
 
-/** A configured split applies to the service in all namespaces. A rollout replaces it in its own. */
+/** A split under a name alone applies in every namespace that has no split of its own for the service. */
 export function armsOf(splits: Splits, namespace: string, service: string): readonly Arm[] | undefined {
   // Most federations have no split, and building the key would cost them time in every decision.
   for (const _ in splits)

@@ -260,6 +260,17 @@ test("CANARY-8: a stop lasts until it is cleared, and a promotion until every cl
   ]);
 });
 
+test.each([
+  ["web", "canary_conflict"],
+  ["default/web", "canary_conflict"],
+  ["shop/web", "ok"],
+])("a canary replaces no configured split: with one for %s, its start gives %s", (key, code) => {
+  const lab = new Lab();
+  const splits = { [key]: [{ version: "2", tags: [], share: 0.5 }] };
+  Object.assign((lab.world.hubs.get("west") as Hub).features.view.config.routing, { splits });
+  expect(codeOf(lab.start())).toBe(code);
+});
+
 /** Version 2 has passed its canary. */
 function finished(): Lab {
   const lab = new Lab();

@@ -5,6 +5,7 @@ import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
+import { armsOf } from "../../catalog/routing/index.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { NamespaceFilter } from "../namespace-filter.ts";
 import { CANARIES_SINCE } from "../versions.ts";
@@ -71,7 +72,7 @@ function start(request: Start, situation: Situation): Reply<Run> {
   );
   if (outdated)
     return refused(409, "canary_conflict", `The hub ${outdated.hubId} cannot follow a canary. Update it first.`);
-  if (Object.hasOwn(configured, service)) {
+  if (armsOf(configured, request.namespace, service)) {
     const detail = `routing.splits has a split for ${service}, which a canary would replace. Remove that split first.`;
     return refused(409, "canary_conflict", detail);
   }

@@ -17,6 +17,7 @@ import { type WrittenCluster, withoutTunnel, withPosition } from "./cluster-desc
 
 /** The parts of a file that are examined as they are written. */
 interface Input {
+  readonly namespace?: string;
   readonly sites?: unknown;
   readonly notifications?: unknown;
   readonly services?: readonly {
@@ -43,6 +44,8 @@ export type Page = { readonly ok: true; readonly text: string } | { readonly ok:
 interface Options {
   /** A caller that sets this must not remove anything but receivers if the result has `hasOnlyReceivers`. */
   readonly acceptsOnlyReceivers?: boolean;
+  /** The namespace of the other commands in the user's folder. Unless it is the default, the file must name its own. */
+  readonly folderNamespace?: string | undefined;
 }
 
 /** `readPage` returns the text of a file that `when_down.page` or `ca_file` names. It is called once for each name. */
@@ -93,6 +96,12 @@ function declarationOf(input: Input, pageNamed: (name: string) => Page): Declara
 function contradictions(input: Input, pageNamed: (name: string) => Page, options: Options): Contradiction[] {
   const declaration = declarationOf(input, pageNamed);
   const found = [...declarationContradictions(declaration), ...undeliverable(declaration)];
+  const { folderNamespace = declaration.namespace } = options;
+  // An apply replaces a whole namespace, and the file may have been applied to either.
+  if (input.namespace === undefined && folderNamespace !== declaration.namespace) {
+    const message = `the file names no namespace, and this folder uses ${folderNamespace}. Write namespace: ${folderNamespace} into it. If you have applied it before, write namespace: ${declaration.namespace}`;
+    found.push({ path: [], expected: "a namespace", message });
+  }
   // A file that was cut off must not remove a site.
   if (lacksServices(input) && !(options.acceptsOnlyReceivers && input.notifications !== undefined)) {
     const message =

@@ -119,6 +119,8 @@ test("WHATIF-2: a split moves its share, also a small one, and one that matches 
   expect(preview(silent, { splits: split("^2", 0.5) }).said).toEqual(["web: web-tokyo would be at 250 %"]);
   expect(preview(present, { splits: split("^3", 0.05) }).warnings).toMatchObject([{ code: "split_unmatched" }]);
   expect(london(preview(present, { splits: {} }))?.after).toEqual({ "web-london": 1 });
+  const inNamespace = presentOf(clusters, { "default/web": [{ version: "^2", tags: [], share: 0.01 }] });
+  expect(london(preview(inNamespace, { splits: {} }))?.after).toEqual({ "web-london": 1 });
 });
 
 test("WHATIF-3: a change that leaves only a stopped version causes a warning", () => {

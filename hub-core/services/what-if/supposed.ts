@@ -73,8 +73,8 @@ export function suppose(view: CatalogCopy, policy: Policy, supposition: Supposit
     if (cluster) view.putCluster({ ...cluster, record: packedCluster.pack(cluster.record, { state: "draining" }) });
   }
   for (const record of put) view.putCluster(replaced(view, record));
-  // A canary is listed with its namespace, and does not depend on the setting.
-  const canaries = Object.fromEntries(Object.entries(policy.splits).filter(([key]) => key.includes("/")));
+  // A canary does not depend on the setting.
+  const canaries = Object.fromEntries(Object.entries(policy.splits).filter(([, [arm]]) => arm?.canary));
   const splits = supposition.splits ? { ...supposition.splits, ...canaries } : policy.splits;
   const kept = [...policy.actives.values()].filter(({ namespace }) => namespace !== singleActive?.namespace);
   const changed = policyOf(splits, [...kept, ...(singleActive?.services ?? [])]);

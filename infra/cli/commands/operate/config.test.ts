@@ -4,13 +4,19 @@ import { runGuarded } from "../guarded.test-helper.ts";
 
 const edge = testEdge();
 const ARMS = [{ version: "2", share: 0.1 }];
+const HALF = [{ version: "2", share: 0.5 }];
+const OFFERED = ["default/web", "shop/checkout", "shop/api", "mail/api"];
+let agreed: unknown;
 
 /** `splits` are in force, because a ballot or the configuration file has set them. */
 function inForce(splits: object, source: "agreed" | "file"): void {
-  let agreed: unknown = source === "agreed" ? { routing: { splits } } : {};
+  agreed = source === "agreed" ? { routing: { splits } } : {};
   edge.says = ({ url, body }) => {
     if (url === "/api/consensus/proposals") agreed = (body as { value: unknown }).value;
-    const services = [{ name: "web" }, { name: "checkout" }];
+    const services = OFFERED.map((key) => key.split("/")).map(([namespace, name]) => ({ namespace, name }));
+    const offered_by = services.filter(({ name }) => url === `/api/services/${name}`);
+    if (url.startsWith("/api/services/"))
+      return offered_by.length > 0 ? [200, { offered_by }] : [404, { status: 404, code: "service_unknown" }];
     const proposal = { proposal_id: "p", state: "committed" };
     return [
       200,
@@ -30,19 +36,37 @@ function inForce(splits: object, source: "agreed" | "file"): void {
 const set = (splits: object, ...flags: string[]) =>
   runGuarded(edge, "config", "set", "routing.splits", JSON.stringify(splits), ...flags);
 
-test.each(["agreed", "file"] as const)(
-  "config set is guarded if it drops another entry, and prints the command that keeps it: %s",
-  async (source) => {
-    inForce({ web: ARMS }, source);
-    const { hasWritten, messages } = await set({ checkout: ARMS });
-    expect([hasWritten, messages]).toEqual([false, expect.stringContaining("would lose the entry for web")]);
-    const kept = JSON.parse(/config set routing\.splits '(.*)' --url http/.exec(messages)?.[1] ?? "");
-    expect(kept).toEqual({ web: ARMS, checkout: ARMS });
-    expect((await set({ checkout: ARMS }, "--dry-run", "--json")).messages).toContain("would lose the entry for web");
-    expect(await set(kept)).toMatchObject({ hasWritten: true, messages: "" });
-    expect((await set({}, "--yes")).hasWritten).toBe(true);
-  },
-);
+test.each(["agreed", "file"] as const)("config set changes one service, and keeps the %s splits", async (source) => {
+  inForce({ web: ARMS, api: ARMS }, source);
+  expect(await set({ checkout: HALF, "shop/api": HALF })).toMatchObject({ hasWritten: true, messages: "" });
+  expect(agreed).toEqual({ routing: { splits: { web: ARMS, api: ARMS, "shop/checkout": HALF, "shop/api": HALF } } });
+  await set({ checkout: null, "shop/api": null });
+  expect(agreed).toEqual({ routing: { splits: { web: ARMS, "mail/api": ARMS } } });
+});
+
+test("config set keeps a split that another operator sets at the same time", async () => {
+  inForce({}, "agreed");
+  const { says } = edge;
+  let version = 1;
+  edge.says = (asked, response) => {
+    if (asked.url.includes("linearizable")) return [200, { value: agreed, version }];
+    if (asked.url !== "/api/consensus/proposals" || version > 1) return says(asked, response);
+    [agreed, version] = [{ routing: { splits: { "mail/api": ARMS } } }, 2];
+    return [200, { proposal_id: "p", state: "rejected", votes: [] }];
+  };
+  await set({ web: HALF });
+  expect(agreed).toEqual({ routing: { splits: { "mail/api": ARMS, "default/web": HALF } } });
+});
+
+test.each([
+  [{ api: ARMS }, "as in shop/api or mail/api"],
+  [{}, "To remove a split, write null"],
+  [{ "shop/": ARMS }, "Expected SERVICE or NAMESPACE/SERVICE"],
+  [{ checkout: ARMS, "shop/checkout": null }, "names a service twice"],
+])("config set routing.splits %j is refused", async (splits, advice) => {
+  inForce({ web: ARMS }, "agreed");
+  expect(await set(splits, "--yes")).toMatchObject({ hasWritten: false, messages: expect.stringContaining(advice) });
+});
 
 test("config unset is guarded if it drops agreed entries", async () => {
   inForce({ web: ARMS, checkout: ARMS }, "agreed");
@@ -52,17 +76,9 @@ test("config unset is guarded if it drops agreed entries", async () => {
   expect((await runGuarded(edge, "config", "unset", "routing.splits")).messages).toBe("");
 });
 
-test("a split for NAMESPACE/SERVICE is refused, unless it is in force already", async () => {
-  inForce({}, "file");
-  const refused = await set({ "shop/web": ARMS }, "--yes");
-  expect(refused).toMatchObject({ hasWritten: false, messages: expect.stringContaining("Write web,") });
-  inForce({ "shop/web": ARMS }, "agreed");
-  expect((await set({ "shop/web": ARMS, checkout: ARMS })).hasWritten).toBe(true);
-});
-
 test("a split for a misspelt service is set, with a warning", async () => {
   inForce({}, "file");
-  const warning = expect.stringContaining("no cluster offers chekout (did you mean checkout?)");
+  const warning = expect.stringContaining("no cluster offers default/chekout (did you mean checkout?)");
   expect(await set({ chekout: ARMS })).toMatchObject({ hasWritten: true, messages: warning });
 });
 

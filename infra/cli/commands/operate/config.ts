@@ -4,18 +4,16 @@ import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import type { Supposition } from "../../../../client/what-if.ts";
 import { callOk, isTransient, nullOn, problemIn, type Target } from "../../../base/api.ts";
-import { CommandError, usageError } from "../../../base/errors.ts";
+import { CommandError } from "../../../base/errors.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { passBallot } from "../../ballot.ts";
 import { nameOf } from "../../catalog.ts";
 import { guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
-import { suggestion } from "../../parse-name.ts";
 import {
   CONFIG_KEY,
   changeableName,
   entriesOf,
-  lostEntries,
   parseSetting,
   type Sections,
   type Setting,
@@ -23,13 +21,13 @@ import {
   settingsOf,
   withSetting,
 } from "../../settings.ts";
-import { mpregLine } from "../../shell.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
-import { hasOnlyRole, lookUp, mustRead, readIfPresent, unknownLosses } from "../look-up.ts";
+import { hasOnlyRole, mustRead, orUnknown, readIfPresent } from "../look-up.ts";
 import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { shortValue } from "../values.ts";
 import { PROPOSAL_TIMEOUT, settingLosses } from "./setting-losses.ts";
+import { parseSplits, SPLITS, type SplitEntries, splitChanges } from "./split-changes.ts";
 
 interface Agreed {
   readonly value: Sections;
@@ -37,7 +35,6 @@ interface Agreed {
   readonly version: number;
 }
 
-const SPLITS = "routing.splits";
 const ATTEMPTS = 3;
 const APPLIED_WITHIN_MS = 3_000;
 const POLL_MS = 100;
@@ -49,7 +46,7 @@ export function configCommand(config: Command): Command {
     .action(get);
   withDryRun(withTarget(config.command("set").description("Change one setting on every hub, by a vote of the hubs.")))
     .argument("<setting>", "its name in the configuration file, such as gossip.fanout")
-    .argument("<value>", "a number, a time such as 500ms, or JSON for routing.splits")
+    .argument("<value>", "a number, a time such as 500ms, or JSON with the services whose routing.splits change")
     .action(change);
   withDryRun(
     withTarget(config.command("unset").description("Return one setting to its value in the configuration file.")),
@@ -85,34 +82,77 @@ function valueText({ value, unit }: Setting): string {
 
 async function change(typed: string, text: string | undefined, options: PreviewOptions): Promise<void> {
   const name = changeableName(typed);
+  if (name === SPLITS) return text === undefined ? unsetSplits(options) : setSplits(parseSplits(text), options);
   const value = text === undefined ? undefined : parseSetting(name, text);
   const target = await resolveTarget(options, options.dryRun ? "viewer" : "admin");
-  // No other setting moves clients, or has entries.
-  if (name === SPLITS) {
-    const losses: string[] = [];
-    const before: Partial<Setting> = await inForce(target, name).catch((error: unknown) => {
-      losses.push(...unknownLosses(error));
-      return {};
-    });
-    await checkServices(target, value, before.value);
-    const supposed = { splits: (value ?? null) as Supposition["splits"] };
-    losses.push(...entryLosses(name, before, value, options));
-    if (options.dryRun) {
-      for (const loss of losses) progress(`warning: ${loss}`);
-      return printDryRun(target, supposed, options);
-    }
-    await guardChange(target, supposed, options, losses);
-  }
   if (typeof value === "number")
     await guard(await settingLosses(target, name, value), { yes: options.yes || options.dryRun });
+  // Only splits move clients.
   if (options.dryRun) return printDryRun(target, { services: [] }, options);
-  const agreed = await agree(target, name, value, options.stateDir).catch((error: unknown) => {
+  await commit(target, name, () => value, options, text === undefined ? undefined : `${name} is ${text}`);
+}
+
+async function setSplits(typed: SplitEntries, options: PreviewOptions): Promise<void> {
+  const target = await resolveTarget(options, options.dryRun ? "viewer" : "admin");
+  const before = await inForce(target, SPLITS);
+  const { changes, applyTo } = await splitChanges(target, typed, before.value);
+  const supposed = { splits: applyTo(before.value) as Supposition["splits"] };
+  if (options.dryRun) return printDryRun(target, supposed, options);
+  await guardChange(target, supposed, options);
+  const lines = Object.entries(changes).map(([key, arms]) =>
+    arms === null ? `${key} has no split` : `the split of ${key} is ${JSON.stringify(arms)}`,
+  );
+  const merged = async ({ routing }: Sections): Promise<unknown> =>
+    applyTo(routing?.splits ?? (await splitsOfFile(target)));
+  await commit(target, SPLITS, merged, options, lines.join("\n"));
+}
+
+/** Agreed splits replace those of the file as a whole, so the first change must take them along. */
+async function splitsOfFile(target: Target): Promise<unknown> {
+  const [setting] = selected(settingsOf(await callOk(target, ({ admin }) => admin.config.$get())), SPLITS);
+  if (setting?.source === "file") return setting.value;
+  throw new CommandError(`somebody has just changed ${SPLITS}. Nothing was changed. Run the command again`);
+}
+
+async function unsetSplits(options: PreviewOptions): Promise<void> {
+  const target = await resolveTarget(options, options.dryRun ? "viewer" : "admin");
+  const losses = await orUnknown(unsetLosses(target));
+  if (options.dryRun) {
+    for (const loss of losses) progress(`warning: ${loss}`);
+    return printDryRun(target, { splits: null }, options);
+  }
+  await guardChange(target, { splits: null }, options, losses);
+  await commit(target, SPLITS, () => undefined, options);
+}
+
+async function unsetLosses(target: Target): Promise<string[]> {
+  const { value, source } = await inForce(target, SPLITS);
+  const lost = source === "agreed" ? Object.keys(entriesOf(value)) : [];
+  if (lost[0] === undefined) return [];
+  const subject = `${SPLITS} would lose ${lost.length === 1 ? "the entry" : "the entries"} for ${lost.join(", ")}`;
+  const remedy = `To remove one, run mpreg config set ${SPLITS} ${quoted(JSON.stringify({ [lost[0]]: null }))}`;
+  return [`${subject}, because the configuration file's value would apply again. ${remedy}`];
+}
+
+/** Gives a setting's new value, or a promise of it. Undefined returns it to the file's value. */
+type NewValue = (agreed: Sections) => unknown;
+
+async function commit(
+  target: Target,
+  name: string,
+  newValue: NewValue,
+  options: PreviewOptions,
+  text = `${name} has its value from the configuration file`,
+): Promise<void> {
+  const agreed = await agree(target, name, newValue, options.stateDir).catch((error: unknown) => {
     throw name === SPLITS ? withoutQuorum(error) : error;
   });
   await applied(target, agreed);
-  print(options.json, { name, value: value ?? null, agreed }, () =>
-    text === undefined ? `${name} has its value from the configuration file` : `${name} is ${text}`,
-  );
+  print(options.json, { name, value: valueIn(agreed, name) ?? null, agreed }, () => text);
+}
+
+function valueIn(sections: unknown, name: string): unknown {
+  return name.split(".").reduce((each, part) => entriesOf(each)[part], sections);
 }
 
 /** The agreed value comes first, because only an admin may ask a hub for the value of its file. */
@@ -122,45 +162,9 @@ async function inForce(target: Target, name: string): Promise<Partial<Pick<Setti
     readIfPresent(target, ({ api }) => api.state[":key{[^]+}"].$get(input)),
     hasOnlyRole(target, "viewer") ? undefined : mustRead(target, ({ admin }) => admin.config.$get()),
   ]);
-  const value = name.split(".").reduce<unknown>((each, part) => entriesOf(each)[part], stored?.value);
+  const value = valueIn(stored?.value, name);
   if (value !== undefined) return { value, source: "agreed" };
   return (reported && settingsOf(reported).find((each) => each.name === name)) ?? {};
-}
-
-/** `value` is undefined for `config unset`, which changes nothing unless a ballot has set the value. */
-function entryLosses(
-  name: string,
-  before: Partial<Setting>,
-  value: unknown,
-  { url, stateDir }: TargetOptions,
-): string[] {
-  const lost = lostEntries(before.value, value);
-  if (lost.length === 0 || (value === undefined && before.source !== "agreed")) return [];
-  const names = lost.map(([entry]) => entry).join(", ");
-  const all = quoted(JSON.stringify({ ...Object.fromEntries(lost), ...entriesOf(value) }));
-  const edge = url === undefined || url === process.env.MPREG_URL ? "" : ` --url ${quoted(url)}`;
-  const subject = `${name} would lose ${lost.length === 1 ? "the entry" : "the entries"} for ${names}`;
-  const line = mpregLine(`config set ${name} ${all}${edge}`, stateDir);
-  if (value !== undefined) return [`${subject}, because a new value replaces all entries. To lose none, run ${line}`];
-  const remedy = lost.length > 1 ? `. To remove only some, leave them out of ${line}` : "";
-  return [`${subject}, because the configuration file's value would apply again${remedy}`];
-}
-
-/** Checks the new entries of `routing.splits`. An entry that is in force stays valid, so that it can be kept. */
-async function checkServices(target: Target, splits: unknown, before: unknown): Promise<void> {
-  const added = lostEntries(splits, before).map(([service]) => service);
-  // Hubs keep a canary's split under NAMESPACE/SERVICE, and a canary would silently replace such an entry.
-  const internal = added.find((service) => service.includes("/"));
-  if (internal !== undefined)
-    throw usageError(
-      `${internal} is not the name of a service. Write ${internal.split("/").at(-1) || "the name alone"}, whose split applies in every namespace. For one namespace, use mpreg canary start`,
-    );
-  if (added.length === 0) return;
-  const page = await lookUp(target, ({ api }) => api.services.$get({ query: { limit: "1000" } }));
-  if (page?.next_cursor !== null) return;
-  const known = page.services.map(({ name }) => name);
-  for (const service of added.filter((each) => !known.includes(each)))
-    progress(`warning: no cluster offers ${service}${suggestion(service, known)}, so its split has no effect yet`);
 }
 
 /** A split is most urgently removed during an outage, when a vote may be impossible. */
@@ -175,16 +179,17 @@ function withoutQuorum(error: unknown): unknown {
  * Changes one setting by ballot. All such settings are stored in one key, so it uses compare-and-set to avoid
  * overwriting another operator's change.
  */
-async function agree(target: Target, name: string, value: unknown, stateDir: string): Promise<Sections> {
+async function agree(target: Target, name: string, newValue: NewValue, stateDir: string): Promise<Sections> {
   // A timeout that is too short also fails the read that precedes its correction. The ballot checks the version.
   let before = await readAgreed(target).catch(async (error: unknown) => {
     const stale = name === PROPOSAL_TIMEOUT && isTransient(error) && (await readAgreed(target, "stale"));
-    if (!stale || isDeepStrictEqual(withSetting(stale.value, name, value), stale.value)) throw error;
+    if (!stale || isDeepStrictEqual(withSetting(stale.value, name, await newValue(stale.value)), stale.value))
+      throw error;
     return stale;
   });
   for (let attempt = 1; ; attempt++) {
     const { version } = before;
-    const wanted = withSetting(before.value, name, value);
+    const wanted = withSetting(before.value, name, await newValue(before.value));
     if (isDeepStrictEqual(wanted, before.value)) return wanted;
     try {
       await passBallot(target, { key: CONFIG_KEY, value: wanted, expect: { version } }, name, stateDir);

@@ -37,7 +37,7 @@ import { type Consent, guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
 import { decimal, wholeNumber } from "../../parse-number.ts";
 import { durationMs } from "../../parse-time.ts";
-import { FEDERATION_FILE, projectFederation, projectSites } from "../../project.ts";
+import { commandNamespace, FEDERATION_FILE, projectFederation, projectSites } from "../../project.ts";
 import { table, wrapped } from "../../table.ts";
 import { jsonOption } from "../../target.ts";
 import { billTable, isolatesLine, siteBillLines } from "./bill-table.ts";
@@ -259,7 +259,7 @@ export async function sitesToDeploy(
   files: readonly string[] | undefined,
   federation: Federation,
 ): Promise<DeployableSites | null> {
-  return files === undefined ? null : valid(readDeployableSites(files, federation));
+  return files === undefined ? null : valid(readDeployableSites(files, federation, await commandNamespace()));
 }
 
 function cachedReadsOf({ cachedRps, cachedKeys, maxAge, workerIsolates }: PlanOptions): CachedReads | undefined {

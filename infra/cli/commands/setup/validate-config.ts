@@ -18,6 +18,7 @@ import { readText, UnusablePath } from "../../../base/runtime/files.ts";
 import { pagesBeside } from "../../../base/runtime/sites-file.ts";
 import { paidPlanLines, paidPlanReasons } from "../../../deploy/bill/paid-plan.ts";
 import { print } from "../../output.ts";
+import { commandNamespace } from "../../project.ts";
 import { jsonOption } from "../../target.ts";
 import {
   NOTHING_SURVIVES,
@@ -100,7 +101,10 @@ async function judge(file: string): Promise<Verdict> {
     return { file, valid: true, kind, summary, errors: [], ...NOTHING_SURVIVES };
   }
   if (kind === "sites") {
-    const parsed = parseSitesFile(text, process.env, pagesBeside(file), { acceptsOnlyReceivers: true });
+    const parsed = parseSitesFile(text, process.env, pagesBeside(file), {
+      acceptsOnlyReceivers: true,
+      folderNamespace: await commandNamespace().catch(() => undefined),
+    });
     if (!parsed.ok) return { file, valid: false, kind, summary: "", errors: parsed.errors, ...NOTHING_SURVIVES };
     const { declaration, warnings } = parsed.value;
     const { namespace, sites, services } = declaration;

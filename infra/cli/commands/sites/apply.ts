@@ -95,7 +95,6 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
     await refuseSecondFile(file, preview);
     await refuseFormerServers(preview, declaration);
   }
-  await warnOfOtherNamespace(declaration);
   const exported = `mpreg export --namespace ${declaration.namespace ?? DEFAULT_NAMESPACE}`;
   const advice = `An apply replaces all that its namespace declares. To keep the rest, merge this file with the output of ${exported}`;
   await guardUnlessRefused(target, preview, options, advice);
@@ -128,15 +127,6 @@ async function missingFileText(): Promise<string> {
   ].join("\n");
 }
 
-/** A file means the same in every folder, so it does not take the folder's namespace. */
-async function warnOfOtherNamespace({ namespace = DEFAULT_NAMESPACE }: Declaration): Promise<void> {
-  const own = (await commandNamespace()) ?? DEFAULT_NAMESPACE;
-  if (namespace === DEFAULT_NAMESPACE && own !== namespace)
-    progress(
-      `warning: this file is for the namespace ${namespace}, but this folder uses ${own}. If the file is new, write namespace: ${own} into it`,
-    );
-}
-
 /** `edited` is read in place of the file's text, and repeats no warnings. */
 export async function declarationIn(file: string, edited?: string): Promise<Declaration> {
   // The types differ only in that ours is read-only.
@@ -149,7 +139,10 @@ async function sitesFileIn(
 ): Promise<SitesFile> {
   const name = file === "-" ? "standard input" : file;
   const text = edited ?? (await (file === "-" ? readText(name, process.stdin) : readText(file)));
-  const read = parseSitesFile(text, process.env, pagesBeside(file), options);
+  const read = parseSitesFile(text, process.env, pagesBeside(file), {
+    ...options,
+    folderNamespace: await commandNamespace(),
+  });
   if (!read.ok) throw usageError(read.errors.map((error) => formatError(error, name)).join("\n"));
   if (edited === undefined) for (const warning of read.value.warnings) progress(`warning: ${warning}`);
   return read.value;
