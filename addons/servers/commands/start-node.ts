@@ -1,7 +1,9 @@
 /** `mpreg start-node`: one hub as its own process, in the foreground. */
+
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
 import {
+  type ConfigError,
   formatError,
   hostAndPort,
   type NodeFile,
@@ -23,6 +25,7 @@ import { jsonOption, stateDirOption } from "../../../infra/cli/target.ts";
 import { edgeUrl } from "../../../infra/cli/web-address.ts";
 import { secretStates } from "../../../infra/deploy/secrets.ts";
 import { LOG_FORMATS, type LogFormat, NodeLog, readableLine, type TopicLog } from "../node/node-log.ts";
+import { plainAddressErrors } from "../node/plain-addresses.ts";
 import { metricsHost, runNode } from "../node/run-node.ts";
 import { CannotStart } from "../node/runtime.ts";
 import { killSelfIfFrozen } from "../node/self-watch.ts";
@@ -157,17 +160,18 @@ export async function load(file: string, options: StartNodeOptions): Promise<Nod
   const { metricsEnabled } = options;
   const flags = { ...options, metricsEnabled: metricsEnabled === undefined ? undefined : String(metricsEnabled) };
   const parsed = parseNodeFile(text, process.env, flags);
-  if (parsed.ok) {
-    // Validate the keys that are read from the environment even if the file does not mention them.
-    const keys = ["MPREG_PEER_KEY", ...(parsed.value.settings.security.secretKey === null ? ["JWT_SECRET_KEY"] : [])];
-    refuseOddKeys(keys);
-    refuseShortKeys(secretStates(keys, keys, process.env));
-    const { seeds, tls } = parsed.value;
-    return { ...parsed.value, seeds: [...seeds, ...options.seed.map((text) => seed(text, schemeOf(tls)))] };
-  }
-  throw new CommandError(parsed.errors.map((error) => formatError(error, file)).join("\nmpreg: "), EXIT.usage, {
-    errors: parsed.errors,
-  });
+  const refusal = (errors: readonly ConfigError[]): CommandError =>
+    new CommandError(errors.map((error) => formatError(error, file)).join("\nmpreg: "), EXIT.usage, { errors });
+  if (!parsed.ok) throw refusal(parsed.errors);
+  // Validate the keys that are read from the environment even if the file does not mention them.
+  const keys = ["MPREG_PEER_KEY", ...(parsed.value.settings.security.secretKey === null ? ["JWT_SECRET_KEY"] : [])];
+  refuseOddKeys(keys);
+  refuseShortKeys(secretStates(keys, keys, process.env));
+  const { seeds, tls } = parsed.value;
+  const node = { ...parsed.value, seeds: [...seeds, ...options.seed.map((text) => seed(text, schemeOf(tls)))] };
+  const errors = await plainAddressErrors(node);
+  if (errors.length > 0) throw refusal(errors);
+  return node;
 }
 
 /** Rejects invisible characters, which would make seemingly equal keys differ. */

@@ -554,8 +554,9 @@ const tokenExpiryMs = setting("security.authentication.token_expiry", {
 const security = group({
   tlsEnabled: setting("security.tls_enabled", {
     schema: z.boolean(),
-    default: false,
-    meaning: "Whether the API and the links use [TLS](../operation/OWN-MACHINES.md#set-up-tls-and-tokens).",
+    default: null,
+    meaning:
+      "Whether a node's API, links and tunnels use [TLS](../operation/OWN-MACHINES.md#set-up-tls-and-tokens). Without this key they do not, and the node refuses a public address.",
   }),
   method: setting("security.authentication.method", {
     schema: z.enum(AUTHENTICATION_METHODS),

@@ -28,6 +28,13 @@ export function isPublicHost(hostname: string): boolean {
   return ipaddr.process(host).range() === "unicast";
 }
 
+/** True only for the ranges of private networks, including 100.64.0.0/10, which VPNs use. */
+export function isPrivateAddress(address: string): boolean {
+  return ["loopback", "private", "uniqueLocal", "linkLocal", "carrierGradeNat"].includes(
+    ipaddr.process(address).range(),
+  );
+}
+
 /** No server has an address that is reserved for documentation (RFC 2606, 3849 and 5737). */
 export function isExampleHost(hostname: string): boolean {
   return /(^|\.)(example(\.(com|net|org))?|invalid)\.?$|^(192\.0\.2|198\.51\.100|203\.0\.113)\.\d+$|^\[2001:db8:/.test(

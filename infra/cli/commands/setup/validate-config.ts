@@ -1,6 +1,7 @@
 /** `mpreg validate-config`: checks configuration files and explains each error. */
 import { type Command, Option } from "commander";
 import { readCertificates } from "../../../../addons/servers/node/certificates.ts";
+import { plainAddressErrors } from "../../../../addons/servers/node/plain-addresses.ts";
 import {
   type ConfigError,
   type FileKind,
@@ -114,6 +115,8 @@ async function judge(file: string): Promise<Verdict> {
   }
   const parsed = parseNodeFile(text, process.env);
   if (!parsed.ok) return { file, valid: false, kind, summary: "", errors: parsed.errors, ...NOTHING_SURVIVES };
+  const errors = await plainAddressErrors(parsed.value);
+  if (errors.length > 0) return { file, valid: false, kind, summary: "", errors, ...NOTHING_SURVIVES };
   const { hub, tls, warnings } = parsed.value;
   // Only a warning, because the file may be meant for another machine.
   const unusable = await readCertificates(tls, file).then(
