@@ -10,6 +10,7 @@ proxy: { protect_visits: true }`;
 const KEYS = "jwks_url: https://login.example/keys";
 const CLOSED = "authorization: { open: [/health] }";
 const [PATHS, AUDIENCE] = ["security.authorization.open", "security.authentication.audience"];
+const MAPPING = "security.authorization.role_mapping";
 
 test.each([
   ["", ["0.6.0"], [PATHS]],
@@ -17,8 +18,9 @@ test.each([
   ["", ["0.7.0", "0.10.0"], []],
   ["", [], []],
   [CLOSED, ["0.6.0"], []],
-  [`authentication: { ${KEYS} }`, ["0.6.0"], [PATHS, AUDIENCE]],
-  [`authentication: { ${KEYS}, audience: shop }, ${CLOSED}`, ["0.6.0"], []],
+  [`authentication: { ${KEYS} }`, ["0.6.0"], [PATHS, AUDIENCE, MAPPING]],
+  [`authentication: { ${KEYS}, audience: shop }, ${CLOSED}`, ["0.6.0"], [MAPPING]],
+  [`authentication: { ${KEYS}, audience: shop }, authorization: { role_mapping: { admin: [a] } }`, ["0.6.0"], [PATHS]],
 ])("an update with security { %s } from %j names %j", (security, running, keys) => {
   const { federation } = deployable(`${FEDERATION}\nsecurity: { ${security} }`, "my.yaml");
   expect(changedDefaults(federation, { versions: running })).toEqual(keys.map((key) => expect.stringContaining(key)));
@@ -42,4 +44,15 @@ test("a file that turns the protection of visits off is refused with the remedy,
   const read = (key: string) => () => deployable(FEDERATION.replace("protect_visits: true", key), "my.yaml");
   expect(read("protect_visits: false")).toThrow(/always protected, so remove this key.*last_resorts: false/s);
   expect(read("unheard_of: true")).toThrow(/^(?!.*protect_visits).*retry_budget/s);
+});
+
+test.each([
+  ["", true, 1],
+  ["", false, 0],
+  ["require_agent_tokens: true", true, 0],
+  ["require_agent_tokens: false", true, 0],
+])("an update with { %s } and request_headers (%s) names agents' tokens %i times", (keys, hasRequestHeaders, times) => {
+  const { federation } = deployable(`${FEDERATION}\nsecurity: { authorization: { ${keys} } }`, "my.yaml");
+  const changes = changedDefaults(federation, { versions: ["0.6.0"], hasRequestHeaders });
+  expect(changes.filter((each) => each.includes("--role agent"))).toHaveLength(times);
 });

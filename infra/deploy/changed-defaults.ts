@@ -2,7 +2,7 @@
 import type { Federation } from "../../hub-core/base/config/index.ts";
 import type { Deployed } from "./changed-deployment.ts";
 
-type Running = Pick<Deployed, "versions" | "active">;
+type Running = Pick<Deployed, "versions" | "hasRequestHeaders" | "active">;
 
 interface ChangedDefault {
   /** The first version with the new default. */
@@ -23,6 +23,20 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
     affects: ({ security }) => security.audience === null && (security.jwks !== null || security.jwksUrl !== null),
     change:
       "a token that names another audience than mpreg is refused. If your issuer has another name for this federation, set security.authentication.audience",
+  },
+  {
+    since: "0.7.0",
+    affects: ({ security: { oidc, jwksUrl, roleMapping } }) =>
+      (oidc !== null || jwksUrl !== null) && Object.values(roleMapping).flat().length === 0,
+    change:
+      "an identity provider's roles admin, operator and viewer grant nothing by themselves. If your tokens come from one, list its roles in security.authorization.role_mapping",
+  },
+  {
+    since: "0.7.0",
+    affects: ({ security }, { hasRequestHeaders = false }) =>
+      hasRequestHeaders && security.method === "jwt" && !security.setsAgentTokens,
+    change:
+      "an operator's token cannot add a cluster to a service with request_headers, or keep a tunnel in its namespace. Give such servers tokens from mpreg token issue --role agent --cluster ID --service NAME",
   },
   {
     since: "0.7.0",

@@ -8,6 +8,7 @@ import type { Health, ListedHub, RegistryStatus } from "../../client/answers.ts"
 import { fetchAsMpreg } from "../../client/user-agent.ts";
 import { type Federation, withoutPlaceholders } from "../../hub-core/base/config/index.ts";
 import type { ActiveList, ActiveService } from "../../hub-core/services/active/answers.ts";
+import type { Declaration } from "../../hub-core/services/declaration/declaration.ts";
 import { counted } from "../base/plural.ts";
 import type { RegionAddress } from "../base/rollout/region-health.ts";
 import { UnusablePath, writeJson } from "../base/runtime/files.ts";
@@ -26,6 +27,8 @@ export interface Deployed {
   readonly versions?: readonly string[];
   /** The running `single_active` services. */
   readonly active?: readonly ActiveService[];
+  /** True if a running service has `request_headers`. */
+  readonly hasRequestHeaders?: boolean;
 }
 
 interface Asking extends Pick<Deployed, "previous">, Pick<RegionAddress, "token"> {
@@ -98,6 +101,7 @@ export async function deployedNow(
     jurisdictions: new Map(reports.map(({ id, jurisdiction = null }) => [id, jurisdiction])),
     versions: reports.flatMap(({ version }) => version ?? []),
     active: running?.url ? await activeAt(running.url, token).catch(() => []) : [],
+    hasRequestHeaders: running?.url ? await hasRequestHeadersAt(running.url, token).catch(() => false) : false,
   };
 }
 
@@ -127,6 +131,17 @@ async function reportAt(
 async function activeAt(url: string, token: RegionAddress["token"]): Promise<readonly ActiveService[]> {
   const { services = [] } = (await (await get(`${url}/api/active`, token)).json()) as Partial<ActiveList>;
   return services;
+}
+
+async function hasRequestHeadersAt(url: string, token: RegionAddress["token"]): Promise<boolean> {
+  const listed = await get(`${url}/api/sites?clusters=count`, token);
+  const { services = [] } = (await listed.json()) as { readonly services?: readonly { readonly namespace: string }[] };
+  for (const namespace of new Set(services.map((each) => each.namespace))) {
+    const exported = await get(`${url}/api/sites/export?${new URLSearchParams({ namespace })}`, token);
+    const { declaration } = (await exported.json()) as { readonly declaration?: Declaration };
+    if (declaration?.services.some(({ request_headers = {} }) => Object.keys(request_headers).length > 0)) return true;
+  }
+  return false;
 }
 
 async function listedAt(url: string, token: RegionAddress["token"]): Promise<readonly DeployedHub[]> {

@@ -30,7 +30,6 @@ const YEAR_SECONDS = 365 * 86_400;
 
 export const FIRST_SECURITY = {
   authentication: { service_token_expiry: YEAR_SECONDS },
-  authorization: { require_agent_tokens: true },
 };
 
 /** Failover by DNS does not wait until a hub counts as failed, so hubs can probe each other at every fourth beat. */
@@ -65,7 +64,6 @@ export function federationText({ name, copies, delivery }: Answers): string {
   file.commentBefore =
     " Where MPREG itself runs: in three regions near your servers, of which any one may fail.\n You need not edit this file. Renaming anything in it after a deployment leaves data behind.";
   annotate(file, ["security", "authentication"], "An agent's token may last a year.");
-  annotate(file, ["security", "authorization"], "Only an agent's token may add a server that gets secret headers.");
   return oneLineEach(file, [["regions"], ["hubs"]]);
 }
 

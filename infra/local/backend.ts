@@ -23,7 +23,8 @@ export interface BackendReady {
 runAsChild<BackendConfig, BackendReady>(async ({ region, port, edgeUrl, signing, clusters }) => {
   const { server, inFlight } = clusterServer(region, clusters);
   const url = `http://127.0.0.1:${await listen(server, port)}`;
-  const token = (): Promise<string> => ownToken(signing, "operator");
+  // An operator could not register a demo cluster again once its service has request_headers.
+  const token = (): Promise<string> => ownToken(signing, "admin");
   const catalog = awaitCatalog({ edgeUrl, token });
   for (const [index, cluster] of clusters.entries()) {
     const agent = {

@@ -286,10 +286,11 @@ test("the proxy counts a request that fails for lack of the active cluster, alth
 });
 
 test.each([
-  [false, [201, 501]],
-  [true, [403, 403]],
-])("SITE-20: with require_agent_tokens: %s, an operator's cluster and tunnel get %j", async (isSet, statuses) => {
-  edge = await startEdge(Date.now(), `{ authorization: { require_agent_tokens: ${isSet} } }`);
+  ["", [403, 403]],
+  ["require_agent_tokens: true", [403, 403]],
+  ["require_agent_tokens: false", [201, 501]],
+])("SITE-20: with authorization { %s }, an operator's cluster and tunnel get %j", async (keys, statuses) => {
+  edge = await startEdge(Date.now(), `{ authorization: { ${keys} } }`);
   const join = async (role: Role, cluster_id: string, namespace = "default") => {
     const body = JSON.stringify({ cluster_id, namespace, endpoints: a.endpoints, services: [{ name: "web" }] });
     const registered = await edge.send("/api/clusters", { role, method: "POST", body });

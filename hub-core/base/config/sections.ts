@@ -680,11 +680,13 @@ const security = group({
   }),
   requiresAgentTokens: setting("security.authorization.require_agent_tokens", {
     schema: z.boolean(),
-    default: false,
+    default: true,
     listedAfter: "security.authorization.rbac_enabled",
     meaning:
-      "If true, an operator's token cannot add a cluster or a tunnel that would receive a service's [`request_headers`](../operation/SECURITY.md#secrets-of-sites).",
+      "With `false`, an operator's token can add a cluster or a tunnel that receives a service's [`request_headers`](../operation/SECURITY.md#protect-request-headers-from-registered-clusters), and so read them.",
   }),
+  /** Whether the file has the key `require_agent_tokens`. */
+  setsAgentTokens: computed((source) => isWritten(source, "security.authorization.require_agent_tokens")),
   /** All other paths require at least the viewer role. */
   open: setting("security.authorization.open", {
     schema: z.array(z.enum(OPEN_PATHS)).max(OPEN_PATHS.length),

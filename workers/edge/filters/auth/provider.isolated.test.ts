@@ -61,13 +61,13 @@ const refusedFor = (cause: string): object => ({ ok: false, reason: expect.strin
 test.each<[string, object, object, number]>([
   [
     "Keycloak's realm",
-    { roles_claim: "realm_access.roles" },
+    { roles_claim: "realm_access.roles", role_mapping: { operator: ["operator"] } },
     { aud: "account", azp: "console", typ: "Bearer", realm_access: { roles: ["offline_access", "operator"] } },
     300,
   ],
   [
     "a Keycloak client with dots in its id",
-    { roles_claim: "resource_access.mpreg.example.roles" },
+    { roles_claim: "resource_access.mpreg.example.roles", role_mapping: { admin: ["admin"], operator: ["operator"] } },
     { resource_access: { mpreg: { roles: ["admin"] }, "mpreg.example": { roles: ["operator"] } } },
     300,
   ],
@@ -85,7 +85,7 @@ test.each<[string, object, object, number]>([
   ],
   [
     "Auth0",
-    { roles_claim: "https://shop.example/roles" },
+    { roles_claim: "https://shop.example/roles", role_mapping: { operator: ["operator"] } },
     { aud: ["api://mpreg", `${ISSUER}/userinfo`], "https://shop.example/roles": ["operator"] },
     86_400,
   ],
@@ -108,12 +108,18 @@ test("a provider's token for another application is refused", async () => {
 
 test("a provider's token that lasts a day works until token_expiry has passed", async () => {
   const judge = edgeWith();
-  const token = issued({ roles: ["admin"] }, {}, 86_400);
+  const token = issued({ roles: ["federation_admin"] }, {}, 86_400);
   const end = Math.floor(Date.now() / 1_000) * 1_000 + 3_600_000;
   vi.setSystemTime(end - 1);
   expect(await judge(token)).toMatchObject({ role: "admin", expiresAt: end });
   vi.setSystemTime(end);
   expect(await judge(token)).toMatchObject(refusedFor("issued 3600 s ago; token_expiry allows 3600 s"));
+});
+
+test.each(["admin", "operator", "viewer"])("a provider's role %s counts only through role_mapping", async (role) => {
+  const token = issued({ roles: [role] });
+  expect(await edgeWith()(token)).toMatchObject({ role: null, whyNoRole: expect.stringContaining("role_mapping") });
+  expect(await edgeWith({ role_mapping: { [role]: [role] } })(token)).toMatchObject({ role });
 });
 
 test("with a role mapping, only its groups grant roles, and the federation's own tokens keep their roles", async () => {
@@ -130,7 +136,7 @@ test("with a role mapping, only its groups grant roles, and the federation's own
 });
 
 test.each<[object, string]>([
-  [{ groups: ["sales"] }, "no value of its claim groups is viewer"],
+  [{ groups: ["sales"] }, "no value of its claim groups is in role_mapping"],
   [{ realm_access: { roles: ["admin"] } }, "Set roles_claim to one that it has: realm_access.roles"],
   [{ _claim_names: { groups: "src1" } }, "too many groups"],
 ])("a token with %j has no role, and the reason is given", async (claims, why) => {

@@ -18,3 +18,12 @@ test("with a mapping, a provider's group that is called agent grants nothing", (
   expect(roleOf({ signer: "provider", claims: AGENT }, mapped)).toBeNull();
   expect(roleOf({ signer: "provider", claims: AGENT }, RULES)).toBe("agent");
 });
+
+test.each(["azp", "client_id", "cid", "appid"])("a token of the issuer with %s is an identity provider's", (name) => {
+  const own = { signer: "issuer", claims: { roles: ["admin"] } } as const;
+  const outside = { ...own, claims: { ...own.claims, [name]: "mpreg" } };
+  const mapped = (admin: string[]): RoleRules => ({ ...RULES, roleMapping: { ...roleMapping, admin } });
+  const all = [RULES, mapped(["platform"]), mapped(["admin"])];
+  expect(all.map((rules) => roleOf(outside, rules))).toEqual([null, null, "admin"]);
+  expect(all.map((rules) => roleOf(own, rules))).toEqual(["admin", "admin", "admin"]);
+});

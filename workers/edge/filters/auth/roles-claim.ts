@@ -1,10 +1,12 @@
 /** Finds a token's role in the claim that the configuration names. */
-import type { JWTPayload } from "jose";
 import type { SecurityConfig } from "../../../../hub-core/base/config/index.ts";
-import { type HeldRole, HIGHEST_FIRST, highestRole } from "./roles.ts";
+import { aliasedRole, type HeldRole, HIGHEST_FIRST, highestRole } from "./roles.ts";
 import type { Signed } from "./signature.ts";
 
 export type RoleRules = Pick<SecurityConfig, "adminRoles" | "operatorRoles" | "rolesClaim" | "roleMapping">;
+
+/** The claims in which OAuth providers name the application that has asked for a token. `mpreg token` sets none. */
+const CLIENT_CLAIMS = ["azp", "client_id", "cid", "appid"];
 
 export function roleOf({ claims, signer }: Signed, rules: RoleRules): HeldRole | null {
   const claim = claimAt(claims, rules.rolesClaim);
@@ -18,17 +20,26 @@ export function roleOf({ claims, signer }: Signed, rules: RoleRules): HeldRole |
   if (isAgent && (isOwn || !hasMapping(rules))) return "agent";
   const mapped = HIGHEST_FIRST.find((role) => rules.roleMapping[role].some((value) => values.includes(value)));
   if (mapped) return mapped;
-  if (isOwn) return highestRole(claims.roles, rules);
-  // With a mapping, a company's group that happens to be called "admin" grants nothing.
-  return hasMapping(rules) ? null : highestRole(values, rules);
+  // A provider's role that is called "admin" may be meant for any of the company's applications.
+  const roleIn = isProviders({ claims, signer }) ? aliasedRole : highestRole;
+  if (isOwn) return roleIn(claims.roles, rules);
+  return hasMapping(rules) ? null : roleIn(values, rules);
+}
+
+function isProviders({ claims, signer }: Signed): boolean {
+  return signer === "provider" || (signer === "issuer" && CLIENT_CLAIMS.some((name) => name in claims));
 }
 
 /** Explains why `roleOf` has found no role. */
-export function whyNoRole(claims: JWTPayload, rules: RoleRules): string {
+export function whyNoRole(signed: Signed, rules: RoleRules): string {
+  const { claims } = signed;
   const { rolesClaim } = rules;
   if (String(claims.roles) === "agent" && claims.clusters === undefined) return "an agent's needs the claim clusters";
   if (claimAt(claims, rolesClaim) !== undefined) {
-    const expected = hasMapping(rules) ? "in role_mapping" : "viewer, operator or admin, and there is no role_mapping";
+    const expected =
+      hasMapping(rules) || isProviders(signed)
+        ? "in role_mapping. List those that grant a role in security.authorization.role_mapping"
+        : "viewer, operator or admin, and there is no role_mapping";
     return `no value of its claim ${rolesClaim} is ${expected}`;
   }
   // Entra ID sends a reference instead of more than 200 groups.

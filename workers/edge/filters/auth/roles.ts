@@ -11,12 +11,23 @@ export function includes(held: Role, needed: Role): boolean {
   return ROLES.indexOf(held) >= ROLES.indexOf(needed);
 }
 
-/** The highest role in a token's `roles` claim, or null. `names` holds the configured aliases for roles. */
-export function highestRole(claim: unknown, names: Pick<SecurityConfig, "adminRoles" | "operatorRoles">): Role | null {
-  const claimed = new Set(typeof claim === "string" ? claim.split(/[\s,]+/) : Array.isArray(claim) ? claim : []);
-  if (claimed.has("admin") || names.adminRoles.some((name) => claimed.has(name))) return "admin";
-  if (claimed.has("operator") || names.operatorRoles.some((name) => claimed.has(name))) return "operator";
-  return claimed.has("viewer") ? "viewer" : null;
+type Aliases = Pick<SecurityConfig, "adminRoles" | "operatorRoles">;
+
+/** The highest role in a token's `roles` claim, by its own name or a configured alias. */
+export function highestRole(claim: unknown, aliases: Aliases): Role | null {
+  const [claimed, aliased] = [namesOf(claim), aliasedRole(claim, aliases)];
+  return HIGHEST_FIRST.find((role) => role === aliased || claimed.has(role)) ?? null;
+}
+
+/** Like `highestRole`, but only the aliases count. */
+export function aliasedRole(claim: unknown, { adminRoles, operatorRoles }: Aliases): Role | null {
+  const claimed = namesOf(claim);
+  if (adminRoles.some((name) => claimed.has(name))) return "admin";
+  return operatorRoles.some((name) => claimed.has(name)) ? "operator" : null;
+}
+
+function namesOf(claim: unknown): ReadonlySet<unknown> {
+  return new Set(typeof claim === "string" ? claim.split(/[\s,]+/) : Array.isArray(claim) ? claim : []);
 }
 
 export const VERBS = ["read", "write", "admin"] as const;

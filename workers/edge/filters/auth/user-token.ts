@@ -107,7 +107,7 @@ async function judge(token: string, keys: TokenKeys, rules: TokenRules): Promise
       ok: true,
       subject: sub === undefined ? "" : String(sub),
       role,
-      ...(role === null && { whyNoRole: whyNoRole(claims, rules) }),
+      ...(role === null && { whyNoRole: whyNoRole(signed, rules) }),
       verbs: listClaim(claims.verbs) as readonly Verb[] | null,
       namespaces: listClaim(claims.namespaces) ?? (clusters && [DEFAULT_NAMESPACE]),
       ...(clusters && { clusters }),
