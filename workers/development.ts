@@ -5,7 +5,7 @@
 import { connect } from "cloudflare:sockets";
 import type { Env } from "../durable-objects/deployment/index.ts";
 import type { FederationRegion, SecurityConfig } from "../hub-core/base/config/index.ts";
-import type { OutgoingCalls } from "../hub-core/base/network/outgoing-calls.ts";
+import type { OutgoingCalls } from "../lib/outgoing-calls.ts";
 import worker, { Api as DeployedApi, HubObject as DeployedHub } from "./index.ts";
 
 export * from "./index.ts";

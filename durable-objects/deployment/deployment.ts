@@ -11,9 +11,9 @@ import {
   isLoopback,
 } from "../../hub-core/base/config/index.ts";
 import { leanHubsOf } from "../../hub-core/base/config/lean-hubs.ts";
-import { type OutgoingCalls, outgoingCallsOf } from "../../hub-core/base/network/outgoing-calls.ts";
 import type { HubId, RegionId } from "../../hub-core/base/types.ts";
 import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { type OutgoingCalls, outgoingCallsOf } from "../../lib/outgoing-calls.ts";
 import { DeploymentError, type Env, jsonVariable } from "./env.ts";
 import { federationOf } from "./federation.ts";
 

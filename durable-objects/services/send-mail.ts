@@ -6,12 +6,12 @@ import { connect } from "node:net";
 import { connect as connectTls } from "node:tls";
 import MimeNode from "nodemailer/lib/mime-node";
 import SMTPConnection from "nodemailer/lib/smtp-connection";
-import { mayCall } from "../../hub-core/base/network/outgoing-calls.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import { type MailServer, mailServerOf } from "../../hub-core/services/declaration/mail-server.ts";
 import { mailboxOf } from "../../hub-core/services/declaration/mailbox.ts";
 import type { Mail, Post, PostOutcome } from "../../hub-core/services/notifications/index.ts";
 import { isTimeout } from "../../lib/checks/response.ts";
+import { mayCall } from "../../lib/outgoing-calls.ts";
 import { endpointOf, mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
 
 /** By the refused command. The server's own text is not shown, because it may repeat the login. */

@@ -1,9 +1,10 @@
 /** Sends one notification. Redirects are not followed, because they could lead to a private address. */
-import { mayCall } from "../../hub-core/base/network/outgoing-calls.ts";
+
 import type { Post, PostOutcome } from "../../hub-core/services/notifications/index.ts";
 import { isTimeout, readResponse } from "../../lib/checks/response.ts";
 import { withDeadline } from "../../lib/deadline.ts";
 import { parseRetryAfter } from "../../lib/http/retry-after.ts";
+import { mayCall } from "../../lib/outgoing-calls.ts";
 import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
 import { USER_AGENT } from "../../lib/version.ts";
 

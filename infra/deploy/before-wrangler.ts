@@ -13,7 +13,7 @@ import { mkdir, rm } from "node:fs/promises";
 import { dirname, join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { scriptOf } from "../../hub-core/base/config/index.ts";
-import { outgoingCallsOf } from "../../hub-core/base/network/outgoing-calls.ts";
+import { outgoingCallsOf } from "../../lib/outgoing-calls.ts";
 import { DEVELOPMENT_ENTRY, DIST, WORKER_ENTRY } from "../base/layout.ts";
 import { readText, writeWhole } from "../base/runtime/files.ts";
 import { buildConsole } from "../build/console/build.ts";

@@ -2,7 +2,7 @@
 
 import { join, relative } from "node:path";
 import type { Federation } from "../../hub-core/base/config/index.ts";
-import { outgoingCallsOf } from "../../hub-core/base/network/outgoing-calls.ts";
+import { outgoingCallsOf } from "../../lib/outgoing-calls.ts";
 import { answered } from "../base/rollout/open-requests.ts";
 import { type Bundle, modulesBeside } from "../base/runtime/bundle.ts";
 import { type Child, startChild } from "../base/runtime/child-process.ts";

@@ -8,8 +8,8 @@ import {
   tunnelIndex,
   tunnelOrigin,
 } from "../../hub-core/base/network/endpoint-address.ts";
-import type { OutgoingCalls } from "../../hub-core/base/network/outgoing-calls.ts";
 import { isAddress, isLoopback, isPublicHost, unbracketed } from "../../hub-core/base/network/public-host.ts";
+import type { OutgoingCalls } from "../outgoing-calls.ts";
 import type { PrivateNetworks } from "./private-networks.ts";
 
 export interface Endpoint {

@@ -1,10 +1,11 @@
 /** Makes one call to a DNS provider. The hub decides when to call, and when to try again. */
 
-import { mayCall, NOT_CALLED } from "../../../hub-core/base/network/outgoing-calls.ts";
 import { DNS_PROVIDERS, type ProviderName } from "../../../hub-core/services/declaration/dns-providers.ts";
+import { NOT_CALLED } from "../../../hub-core/services/notifications/responses.ts";
 import type { DnsCall, DnsOutcome } from "../../../hub-core/sites/dns/calls.ts";
 import { isTimeout } from "../../../lib/checks/response.ts";
 import { withDeadline } from "../../../lib/deadline.ts";
+import { mayCall } from "../../../lib/outgoing-calls.ts";
 import { cloudflare } from "./cloudflare.ts";
 import { type DnsAccess, type Provider, type ProviderCall, ProviderError } from "./provider.ts";
 import { rfc2136 } from "./rfc2136.ts";

@@ -1,5 +1,4 @@
 /** Decides from a receiver's response whether a notification is delivered, refused for good, or tried again. */
-import { NOT_CALLED } from "../../base/network/outgoing-calls.ts";
 import { type Backoff, delayOf } from "../../base/time/backoff.ts";
 import type { DurationMs } from "../../base/types.ts";
 import type { Receiver } from "../declaration/declaration.ts";
@@ -16,6 +15,10 @@ export type PostOutcome =
       readonly deferred?: readonly string[];
     }
   | { readonly kind: keyof typeof UNANSWERED };
+
+/** Completes a sentence about a receiver or a DNS provider. */
+export const NOT_CALLED =
+  "was not called, because this federation runs locally. To allow real calls, start it with MPREG_OUTGOING_CALLS=all";
 
 export const UNANSWERED = {
   timeout: "the receiver did not respond in time",

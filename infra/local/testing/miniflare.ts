@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { type Federation, scriptOf } from "../../../hub-core/base/config/index.ts";
-import { outgoingCallsOf } from "../../../hub-core/base/network/outgoing-calls.ts";
+import { outgoingCallsOf } from "../../../lib/outgoing-calls.ts";
 import { BUILT, IS_BUILT, TESTING_ENTRY, WORKER_ENTRY } from "../../base/layout.ts";
 import { compileWorker } from "../../base/runtime/bundle.ts";
 import { listen } from "../../base/runtime/listen.ts";

@@ -3,14 +3,10 @@
  * developer's machine may have production's files or backup, and must not act on production. Checks and the proxy are
  * not limited.
  */
-import { isLoopback } from "./public-host.ts";
+import { isLoopback } from "../hub-core/base/network/public-host.ts";
 
 const OUTGOING_CALLS = ["none", "loopback", "all"] as const;
 export type OutgoingCalls = (typeof OUTGOING_CALLS)[number];
-
-/** Completes a sentence about the receiver or the provider. */
-export const NOT_CALLED =
-  "was not called, because this federation runs locally. To allow real calls, start it with MPREG_OUTGOING_CALLS=all";
 
 /** Reads the variable `MPREG_OUTGOING_CALLS`. Throws a `RangeError` for an unknown value. */
 export function outgoingCallsOf(text: string | undefined, otherwise: OutgoingCalls): OutgoingCalls {
