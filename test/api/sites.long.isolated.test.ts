@@ -187,6 +187,22 @@ test("ACTIVE-15: a backup carries the former primaries and the readmissions into
   expect(await send(fresh, "/api/active")).toMatchObject({ services: [expected] });
 });
 
+test("ACTIVE-14: a prediction refuses a former primary, and an explanation names it", async () => {
+  const options = { failover: "single_active", promotion: { type: "agent" } } as const;
+  await apply(edge, declaration([service("web", [a, b, cluster("c", "us-east", at(41, -87))], options)]));
+  const predicted = (cluster_id: string) => send(edge, "/api/simulate", { promote: { service: "web", cluster_id } });
+  await send(edge, "/api/services/web/promote", { cluster_id: "b", skip_promotion: true }, "operator");
+  // Until the leases have ended, a promotion of the old cluster cancels the change.
+  expect(await predicted("a")).not.toHaveProperty("code");
+  edge.catalog(15_000);
+  expect(await predicted("a")).toMatchObject({ status: 409, code: "former_primary" });
+  expect(await predicted("c")).not.toHaveProperty("code");
+  const { explain } = await send(edge, "/api/route?service=web&lat=0&lon=0&explain=1");
+  const { candidates } = explain as { candidates: { cluster_id: string; filtered_by?: string }[] };
+  const rules = Object.fromEntries(candidates.map(({ cluster_id, filtered_by }) => [cluster_id, filtered_by]));
+  expect(rules).toEqual({ a: "former_primary", c: "standby" });
+});
+
 test("SITE-11: a restore that would serve a standby writes nothing, and a new federation remembers removed standbys", async () => {
   await apply(edge, shop());
   const early = await backup();

@@ -127,6 +127,10 @@ test("the former primary is shown, and cannot be promoted until it is readmitted
     expect(await printed(...words)).toContain(command);
   const refusal = await printed("services", "promote", "orders", DUBLIN, "--force");
   expect(refusal).toMatch(new RegExp(`nothing was changed.*${command}`));
+  expect(await printed("services", "promote", "orders", DUBLIN, "--dry-run")).toContain(command);
+  expect(await printed("route", "--service", "orders", "--lat", "53", "--lon", "0", "--explain")).toContain(
+    `${DUBLIN} former_primary`,
+  );
   const asViewer = { method: "POST", role: "viewer", body: { cluster_id: DUBLIN } } as const;
   expect((await planet.call("us-east", "/api/services/orders/readmit", asViewer)).status).toBe(403);
   expect(await activeOf(planet)).toMatchObject({ cluster_id: ASHBURN, standby: null, former_primaries: [DUBLIN] });

@@ -15,7 +15,8 @@ import { scoreAt } from "./shortlist.ts";
 export interface ExplainedCandidate {
   readonly cluster_id: string;
   readonly eligible: boolean;
-  readonly filtered_by?: RuleName;
+  /** An edge writes `former_primary` instead of `standby` for a cluster that waits for its readmission. */
+  readonly filtered_by?: RuleName | "former_primary";
   readonly score?: number;
   /** The terms add up to the score exactly, in any order. */
   readonly terms?: { readonly latency: number } & FixedTerms;

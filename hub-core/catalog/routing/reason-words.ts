@@ -27,7 +27,11 @@ const STRAINED: Readonly<Record<Exclude<SpillReason, RuleName>, string>> = {
   owner_away: "is not being checked, because its hub is down",
 };
 
-const WORDS: Readonly<Record<string, string>> = { ...REMOVED, ...STRAINED };
+const WORDS: Readonly<Record<string, string>> = {
+  ...REMOVED,
+  ...STRAINED,
+  former_primary: "is a former primary, which waits for its readmission",
+};
 
 /** `reason` is a `filtered_by` or `because` value. An unknown value from a newer edge is returned unchanged. */
 export function reasonWords(reason: string): string {

@@ -8,9 +8,18 @@ import { type DeclaredService, PROMOTION_TIMEOUT_MS, singleActiveIn } from "../d
 import type { PostOutcome } from "../notifications/index.ts";
 import type { Declarations } from "../store/declarations.ts";
 import type { ActiveChange, ActiveService } from "./answers.ts";
-import { awaitingReadmission, type Candidate, candidatesOf, faultIn, standbyOf } from "./candidates.ts";
+import {
+  awaitingReadmission,
+  type Candidate,
+  candidatesOf,
+  declaredIdsOf,
+  faultIn,
+  peersOf,
+  standbyOf,
+} from "./candidates.ts";
 import { ACTIVE_PREFIX, type Change, type Decision, epochByClock, isChanging, UNDECIDED } from "./decision.ts";
 import { DecisionStore, type Stored } from "./decision-store.ts";
+import { formerPrimariesOf, historyOf, withStandbys } from "./history.ts";
 import { HubLeases } from "./hub-leases.ts";
 import { type ServiceName, serviceKey } from "./lease.ts";
 import { abandonmentOf, announcementsOf, errorOf, promotionPost } from "./messages.ts";
@@ -29,6 +38,8 @@ interface Progress {
   readonly wait: LeaseWait | null;
   readonly silence: Silence;
   faultySince: Millis | null;
+  /** The other servers when this hub last saw a healthy active cluster. */
+  peers: readonly ClusterId[];
   isAnnounced: boolean;
   postId: string | null;
   result: Situation["result"];
@@ -134,6 +145,17 @@ export class ActiveClusters {
       : decision;
   }
 
+  /** A change records the present standbys, so that a cluster that appears later can be told from them. */
+  withKnownStandbys(governed: Governed, decision: Decision): Decision {
+    if (decision.change?.phase !== "waiting") return decision;
+    const peers = new Set(this.#progress.get(serviceKey(governed))?.peers);
+    const candidates = this.candidatesOf(governed, decision);
+    const ids = candidates.map(({ id }) => id);
+    const former = formerPrimariesOf(decision, ids, declaredIdsOf(governed.declared));
+    const standbys = ids.filter((id) => peers.has(id) && !former.includes(id));
+    return { ...decision, history: withStandbys(historyOf(decision), standbys) };
+  }
+
   posted(id: string, outcome: PostOutcome): void {
     const progress = [...this.#progress.values()].find(({ postId }) => postId === id);
     if (!progress) return;
@@ -189,6 +211,7 @@ export class ActiveClusters {
     const isOpen = !this.#hub.declarations.closed.has(serviceKey(name));
     const isFaulty = cluster_id === null ? candidates.length > 0 : isOpen && faultIn(candidates, cluster_id) !== null;
     progress.faultySince = isFaulty ? (progress.faultySince ?? now) : null;
+    progress.peers = peersOf(candidates, cluster_id) ?? progress.peers;
     progress.silence.follow(stored.decision, candidates, () => this.#outageEnd, now);
     return progress;
   }
@@ -211,7 +234,7 @@ export class ActiveClusters {
     if (now < progress.writeAt) return progress.writeAt;
     // An application that is stopped for maintenance has not failed, and a promotion cannot be undone (SITE-32).
     const isClosed = this.#hub.declarations.closed.has(serviceKey(governed));
-    const step = nextStep(decision, {
+    const step = nextStep(this.withKnownStandbys(governed, decision), {
       options: isClosed ? { ...governed.declared, automatic_failover: false } : governed.declared,
       candidates,
       timing: timingOf(this.#hub.config),
@@ -270,6 +293,7 @@ function progressOf({ decision, version }: Stored, known: Progress | undefined, 
     wait,
     silence,
     faultySince: null,
+    peers: known?.peers ?? [],
     isAnnounced: false,
     postId: null,
     result: null,

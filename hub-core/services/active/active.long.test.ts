@@ -660,6 +660,41 @@ test("ACTIVE-13: a former primary that deregisters and registers again is still 
   expect(answerOf(readmit("a")).standby).toBe("a");
 });
 
+function join(clusterId: string, url = "tunnel://endpoint-1"): void {
+  const offer = { endpoints: [{ url }], services: [{ name: "db" }], ttlMs: 15_000 };
+  const cluster = { clusterId, ...offer, metadata: { routing: { priority: 2 } } };
+  answerOf(hubs.ask(at, { kind: "cluster-register", cluster }));
+}
+
+test.each(["before", "after"])(
+  "ACTIVE-13: a primary that returns under a new id %s the change is no standby",
+  (when) => {
+    startAgents({ promotion: WEBHOOK });
+    join("c");
+    activeAfter(5, "a", "b", "c");
+    answerOf(hubs.ask(at, { kind: "cluster-remove", clusterId: "a" }));
+    if (when === "before") join("a2");
+    expect(activeAfter(30, "b", "c", "a2")).toBe("b");
+    if (when === "after") join("a2");
+    expect(state()).toMatchObject({ standby: "c", former_primaries: ["a2", "a"] });
+    expect(promote("a2")).toMatchObject(REFUSED);
+    expect([activeAfter(60, "c", "a2"), activeAfter(120, "a2")]).toEqual(["c", "c"]);
+    for (const id of ["a", "b"]) expect(answerOf(readmit(id)).standby).toBeNull();
+    expect(answerOf(readmit("a2")).standby).toBe("a2");
+    join("d");
+    expect(state().former_primaries).toEqual([]);
+  },
+);
+
+test("ACTIVE-13: a second id at the primary's address is no standby after a change", () => {
+  startAgents({ promotion: WEBHOOK });
+  for (const id of ["a", "twin"]) join(id, "https://a.example");
+  activeAfter(5, "a", "b", "twin");
+  answerOf(promote("b"));
+  expect(activeAfter(10, "a", "b", "twin")).toBe("b");
+  expect(state()).toMatchObject({ standby: null, former_primaries: ["a", "twin"] });
+});
+
 test("ACTIVE-14: no flag promotes a former primary, and a cancelled change makes none", () => {
   start(ALONE, PROMOTED);
   promote("c");

@@ -1,7 +1,7 @@
 /** The clusters that can become active, and their health as the catalog shows it. */
 
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
-import { isTunnelled } from "../../base/network/endpoint-address.ts";
+import { isTunnel, isTunnelled } from "../../base/network/endpoint-address.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { tierOf } from "../../catalog/routing/index.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
@@ -18,6 +18,8 @@ export interface Candidate {
   readonly isSilent: boolean;
   /** As in the cluster's record. */
   readonly reportsReadiness: boolean | null;
+  /** The URLs of its endpoints, except those of tunnels, which are the same for all clusters. */
+  readonly addresses: readonly string[];
   /** True if it waits for its readmission. */
   readonly isFormerPrimary: boolean;
 }
@@ -43,18 +45,40 @@ export function candidatesOf(
       const [isDeclared, fault] = [entry !== undefined, faultOf(view, service.name)];
       const isSilent = fault !== null && !isDeclared && (!view || lacksAgent(view));
       const reportsReadiness = isDeclared ? null : (view?.record.reportsReadiness ?? null);
-      return { id, priority, isDeclared, fault, isSilent, reportsReadiness, isFormerPrimary: former.has(id) };
+      const addresses = (view?.record ?? entry)?.endpoints.flatMap(({ url }) => (isTunnel(url) ? [] : url)) ?? [];
+      return {
+        id,
+        priority,
+        isDeclared,
+        fault,
+        isSilent,
+        reportsReadiness,
+        addresses,
+        isFormerPrimary: former.has(id),
+      };
     })
     .sort((a, b) => a.priority - b.priority);
 }
 
 /** Returns undefined for a service without a promotion, whose clusters are assumed to share their data. */
 export function awaitingReadmission(
-  { promotion }: DeclaredService,
+  service: DeclaredService,
   designation: Designation,
   clusters: readonly ClusterId[],
 ): ClusterId[] | undefined {
-  return promotion && formerPrimariesOf(designation, clusters);
+  return service.promotion && formerPrimariesOf(designation, clusters, declaredIdsOf(service));
+}
+
+export function declaredIdsOf({ clusters }: DeclaredService): ClusterId[] {
+  return clusters.map(({ id }) => id);
+}
+
+/** The clusters that run beside the active one at other addresses. Null unless it is healthy, because it may have a new id. */
+export function peersOf(candidates: readonly Candidate[], active: ClusterId | null): ClusterId[] | null {
+  const primary = candidates.find(({ id, fault }) => id === active && fault === null);
+  if (!primary) return null;
+  const isElsewhere = ({ addresses }: Candidate): boolean => !addresses.some((url) => primary.addresses.includes(url));
+  return candidates.filter((each) => each !== primary && isElsewhere(each)).map(({ id }) => id);
 }
 
 /** The cluster with which a service starts. Its health does not matter, because it holds the data. */

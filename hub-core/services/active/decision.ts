@@ -76,6 +76,11 @@ export function isChanging(decision: Decision): decision is Changing {
   return decision.change !== null;
 }
 
+/** Until another cluster has served, the last active one has every acknowledged write. A restore replaces one that has not. */
+export function holderOfAllWrites({ cluster_id, previous, restored_from }: Decision): ClusterId | null {
+  return cluster_id ?? (restored_from === undefined ? previous : null);
+}
+
 /** An epoch for a service whose last one is not known. A change takes seconds, so epochs rise more slowly than this. */
 export function epochByClock(now: Millis): number {
   return Math.floor(now / 1_000);

@@ -6,7 +6,7 @@ import { z } from "zod";
 import { idSchema } from "../../base/input/schemas.ts";
 import type { ClusterId } from "../../base/types.ts";
 
-/** The limit of each list. A cluster that drops out of either list counts as a former primary. */
+/** The limit of each list. A cluster that drops out of a list counts as a former primary. */
 export const MAX_REMEMBERED = 32;
 
 export const historySchema = z.object({
@@ -16,6 +16,8 @@ export const historySchema = z.object({
   primaries: z.array(idSchema).max(MAX_REMEMBERED),
   /** The clusters that were readmitted, and have not been the primary since. */
   readmitted: z.array(idSchema).max(MAX_REMEMBERED),
+  /** The clusters that were known to be other servers than the primary when that was replaced. */
+  standbys: z.array(idSchema).max(MAX_REMEMBERED).optional(),
   /** False if `primaries` may lack a cluster. Only the readmitted clusters are standbys then. */
   is_complete: z.boolean(),
 });
@@ -66,6 +68,10 @@ export function withReadmitted(history: PrimaryHistory, cluster: ClusterId): Pri
   return bounded({ ...history, primaries, readmitted: [...history.readmitted, cluster] });
 }
 
+export function withStandbys(history: PrimaryHistory, ids: readonly ClusterId[]): PrimaryHistory {
+  return bounded({ ...history, standbys: [...(history.standbys ?? []).filter((id) => !ids.includes(id)), ...ids] });
+}
+
 /** Keeps the primaries of both histories. Only the readmissions of the later one count. */
 export function merged(earlier: PrimaryHistory, later: PrimaryHistory): PrimaryHistory {
   const known = new Set([...later.primaries, ...later.readmitted]);
@@ -76,10 +82,12 @@ export function merged(earlier: PrimaryHistory, later: PrimaryHistory): PrimaryH
 /** Applies the limits. A cluster that is in both lists counts as a primary. */
 export function bounded(history: PrimaryHistory): PrimaryHistory {
   const primaries = new Set(history.primaries);
+  const standbys = [...new Set(history.standbys).difference(primaries)].slice(-MAX_REMEMBERED);
   return {
     epoch: history.epoch,
     primaries: [...primaries].slice(-MAX_REMEMBERED),
     readmitted: [...new Set(history.readmitted).difference(primaries)].slice(-MAX_REMEMBERED),
+    ...(standbys.length > 0 && { standbys }),
     is_complete: history.is_complete && primaries.size <= MAX_REMEMBERED,
   };
 }
@@ -88,10 +96,20 @@ export function isSameHistory(a: PrimaryHistory, b: PrimaryHistory): boolean {
   return JSON.stringify(bounded(a)) === JSON.stringify(bounded(b));
 }
 
-/** Returns the former primaries among `clusters`, followed by those that are not registered now but may return. */
-export function formerPrimariesOf(designation: Designation, clusters: readonly ClusterId[]): ClusterId[] {
-  const { primaries, readmitted, is_complete } = historyOf(designation);
-  const present = clusters.filter((id) => (is_complete ? primaries.includes(id) : !readmitted.includes(id)));
+/**
+ * Returns the former primaries among `clusters`, followed by those that are not registered now but may return. While a
+ * former primary waits, an unknown cluster may be its server with a new id and address. Only the `declared` clusters are
+ * exempt, because an apply compares their addresses.
+ */
+export function formerPrimariesOf(
+  designation: Designation,
+  clusters: readonly ClusterId[],
+  declared: readonly ClusterId[] = clusters,
+): ClusterId[] {
+  const { primaries, readmitted, standbys = [], is_complete } = historyOf(designation);
   const current = designation.cluster_id ?? designation.change?.to;
+  const [isAnyWaiting, known] = [primaries.some((id) => id !== current), new Set([...declared, ...standbys])];
+  const isDoubtful = (id: ClusterId): boolean => !is_complete || (isAnyWaiting && !known.has(id));
+  const present = clusters.filter((id) => primaries.includes(id) || (isDoubtful(id) && !readmitted.includes(id)));
   return [...new Set([...present, ...primaries.toReversed()])].filter((id) => id !== current);
 }

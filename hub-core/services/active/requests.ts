@@ -9,20 +9,21 @@ import type { Host } from "../../hub/feature.ts";
 import type { Declarations } from "../store/declarations.ts";
 import type { ActiveClusters, Governed } from "./active-clusters.ts";
 import { type ActiveList, type ActiveService, awaitsReadiness, type PromotionResult } from "./answers.ts";
-import { faultIn } from "./candidates.ts";
+import { declaredIdsOf, faultIn } from "./candidates.ts";
 import {
   begun,
   cancelled,
   completed,
   type Decision,
   failed,
+  holderOfAllWrites,
   isChanging,
   restored,
   type SavedDecision,
 } from "./decision.ts";
-import { formerPrimariesOf, historyOf, withReadmitted } from "./history.ts";
+import { formerPrimariesOf, historyOf, withPrimaries, withReadmitted } from "./history.ts";
 import { type Leases, RETRY_MS, type ServiceName, serviceKey } from "./lease.ts";
-import { readmitCommandFor } from "./text.ts";
+import { formerPrimaryRefusal } from "./text.ts";
 import { timingOf } from "./timing.ts";
 
 interface Promote extends ServiceName {
@@ -183,12 +184,8 @@ function promoted(
   const candidates = active.candidatesOf(governed);
   const clusters = candidates.map(({ id }) => id);
   if (!clusters.includes(to)) return unknownCluster(service, to, clusters);
-  // Until another cluster has served, the last active one has every acknowledged write. A restore replaces one that has not.
-  const hasAllWrites = present.cluster_id === null && to === present.previous && present.restored_from === undefined;
-  if (!hasAllWrites && candidates.some(({ id, isFormerPrimary }) => id === to && isFormerPrimary)) {
-    const detail = `${to} counts as a former primary of ${service} and may lack later writes, so nothing was changed. Once it has the current data, run ${readmitCommandFor(governed, to)}.`;
-    return refused(409, "former_primary", detail, { cluster_id: to });
-  }
+  const isFormer = candidates.some(({ id, isFormerPrimary }) => id === to && isFormerPrimary);
+  if (isFormer && to !== holderOfAllWrites(present)) return formerPrimaryRefusal(governed, to);
   const fault = faultIn(candidates, to);
   if (fault !== null && !force) {
     const detail = `${to} ${fault}, so nothing was changed. To make it active anyway, use --force.`;
@@ -216,15 +213,19 @@ function readmitted(
   if (activeId === null && id === change?.to) return notYet(`it is being promoted for ${service}`);
   const history = historyOf(present);
   const clusters = active.candidatesOf(governed).map((candidate) => candidate.id);
+  const former = formerPrimariesOf(present, clusters, declaredIdsOf(governed.declared));
   // This also works while the service has no promotion, so that an operator can prepare for one.
-  if (!formerPrimariesOf(present, clusters).includes(id))
+  if (!former.includes(id))
     return clusters.includes(id) || history.readmitted.includes(id)
       ? answered(present)
       : unknownCluster(service, id, clusters);
   // A write would restart a change. Only a change that is stuck may need another target, and the last active cluster can be that anyway.
   if (change && (change.error === null || (activeId === null && id === previous)))
     return notYet(`${change.to} is not the primary yet. Repeat the command when it is active`);
-  return answered({ ...present, history: withReadmitted(history, id), readmit_request: idempotencyKey });
+  // The readmission of an old id says nothing about the unknown clusters, of which one may be the same server.
+  const unknown = history.is_complete ? former.filter((each) => !history.primaries.includes(each)) : [];
+  const next = withReadmitted(withPrimaries(history, unknown, history.epoch), id);
+  return answered({ ...present, history: next, readmit_request: idempotencyKey });
 }
 
 function unknownCluster(service: string, id: ClusterId, clusters: readonly ClusterId[]): Reply<never> {

@@ -1,4 +1,5 @@
 /** Describes the state of a `single_active` service, for the command line and the console. */
+import { type Refusal, refused } from "../../base/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE } from "../../base/types.ts";
 import type { ActiveService } from "../active/answers.ts";
 import type { ServiceName } from "./lease.ts";
@@ -35,6 +36,11 @@ export function readmissionText(active: ActiveService): string[] {
   return [
     `${state} replicates from the new primary, run ${readmitCommandFor(active, former.length === 1 ? first : "CLUSTER")}.`,
   ];
+}
+
+export function formerPrimaryRefusal(name: ServiceName, cluster: ClusterId): Refusal {
+  const detail = `${cluster} counts as a former primary of ${name.service} and may lack later writes, so nothing was changed. Once it has the current data, run ${readmitCommandFor(name, cluster)}.`;
+  return refused(409, "former_primary", detail, { cluster_id: cluster });
 }
 
 export function readmitCommandFor({ namespace, service }: ServiceName, cluster: ClusterId): string {

@@ -1,6 +1,6 @@
 import type { Feature, Host, States } from "../../hub/feature.ts";
 import { extended } from "../../hub/requests/rules.ts";
-import { completed, isChanging } from "../active/decision.ts";
+import { completed, holderOfAllWrites, isChanging } from "../active/decision.ts";
 import { type Active, policyOf } from "./policy.ts";
 import { WATCH_RECORDS, type WatchRecord } from "./records.ts";
 import type { HubUsage } from "./usage.ts";
@@ -57,12 +57,21 @@ function open(hub: Host & States<Needs>): LossWatch {
 /** A change that is under way counts as done. */
 function activesOf({ active, now }: Pick<Host, "now"> & States<"active">): Active[] {
   return [...active.services.values()].map((governed) => {
-    const { decision } = active.store.of(governed);
+    const decision = active.withKnownStandbys(governed, active.store.of(governed).decision);
     const done = isChanging(decision) ? completed(decision, decision.lease_ms, now) : decision;
     const { namespace, service, cluster_id, standby, former_primaries, automatic_failover } = active.describe(
       governed,
       done,
     );
-    return { namespace, service, cluster_id, standby, former_primaries, automatic_failover };
+    const returnable = decision.change ? holderOfAllWrites(decision) : null;
+    return {
+      namespace,
+      service,
+      cluster_id,
+      standby,
+      former_primaries,
+      automatic_failover,
+      ...(returnable && { returnable }),
+    };
   });
 }

@@ -24,7 +24,10 @@ import type { ClientGroup } from "./traffic.ts";
 export type Active = Pick<
   ActiveService,
   "namespace" | "service" | "cluster_id" | "standby" | "former_primaries" | "automatic_failover"
->;
+> & {
+  /** The cluster that a change is replacing. It counts as a former primary here, but can still be promoted. */
+  readonly returnable?: ClusterId;
+};
 
 export interface Policy {
   readonly splits: Splits;

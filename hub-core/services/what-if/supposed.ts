@@ -9,6 +9,7 @@ import { CLUSTER_DEFAULTS, type ClusterRecord, type ClusterState, packedCluster 
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { ServiceName } from "../active/lease.ts";
 import { serviceKey } from "../active/lease.ts";
+import { formerPrimaryRefusal } from "../active/text.ts";
 import type { CatalogCopy } from "./copy.ts";
 import { type Active, type Policy, policyOf } from "./policy.ts";
 
@@ -91,6 +92,8 @@ function promoted(view: CatalogCopy, policy: Policy, promotion: Promotion): Repl
   }
   if (!clustersServing(view, namespace, service).some(({ record }) => record.clusterId === clusterId))
     return refused(422, "id_unknown", `no cluster of ${service} is named ${clusterId}`, { unknown: [clusterId] });
+  if (active.former_primaries?.includes(clusterId) && clusterId !== active.returnable)
+    return formerPrimaryRefusal(promotion, clusterId);
   // The result shows the promotion itself, and not an automatic change that might follow it.
   const actives = new Map(policy.actives).set(key, { ...active, cluster_id: clusterId, automatic_failover: false });
   return answered({ ...policy, actives });

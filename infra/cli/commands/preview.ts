@@ -15,7 +15,7 @@ export interface PreviewOptions extends TargetOptions, Consent {
 }
 
 /** A promotion is then refused with a better message. */
-const WRONG_NAMES = ["id_unknown", "not_single_active"];
+const WRONG_NAMES = ["id_unknown", "not_single_active", "former_primary"];
 /** A simulation of 20,000 clusters takes seconds, and may have to wait for another. */
 export const SIMULATING: CallOptions = { timeoutMs: 120_000 };
 /** Without consent, a simulation that takes too long stops the command, so it gets more time than a look-up. */

@@ -48,6 +48,8 @@ export interface ServiceLeases {
   readonly keeper: LeaseKeeper;
   /** Waits during a change. Returns null if the active cluster is unknown. */
   wait(name: Pick<RouteQuestion, "namespace" | "service">): Promise<ValidLease | null>;
+  /** As a hub knows them, or none if no hub answers. A lease does not name them. */
+  formerPrimaries(name: Pick<RouteQuestion, "namespace" | "service">): Promise<readonly ClusterId[]>;
   source(name: Pick<LeaseSource, "namespace" | "service">): LeaseSource;
 }
 

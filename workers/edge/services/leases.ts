@@ -1,6 +1,6 @@
 /** Where an edge gets the leases of `single_active` services. Only members of the group global have them. */
 import type { Deployment } from "../../../durable-objects/deployment/index.ts";
-import { DEFAULT_NAMESPACE, type HubId, type Millis } from "../../../hub-core/base/types.ts";
+import { type ClusterId, DEFAULT_NAMESPACE, type HubId, type Millis } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
 import type { Leases, ServiceName } from "../../../hub-core/services/active/lease.ts";
@@ -32,6 +32,15 @@ export class EdgeLeases implements ServiceLeases {
 
   wait({ namespace, service }: Pick<RouteQuestion, "namespace" | "service">): Promise<ValidLease | null> {
     return this.keeper.wait(this.source({ namespace: namespace ?? DEFAULT_NAMESPACE, service }));
+  }
+
+  async formerPrimaries(name: Pick<RouteQuestion, "namespace" | "service">): Promise<readonly ClusterId[]> {
+    const { reply } = await this.#client.hubs.ask({
+      kind: "active-list",
+      namespace: name.namespace ?? DEFAULT_NAMESPACE,
+    });
+    const services = reply.ok ? reply.value.services : [];
+    return services.find(({ service }) => service === name.service)?.former_primaries ?? [];
   }
 
   /** Asks this edge's hubs, and other regions if those have no lease. */

@@ -108,15 +108,23 @@ async function leasedDecision(
   question: RouteQuestion,
   decide: (question: RouteQuestion) => Awaitable<ReplyTo<"route">>,
 ): Promise<ReplyTo<"route">> {
+  // Asked first, because the lease must not age while a hub answers.
+  const former = question.explain ? await within(PATIENCE_MS, leases.formerPrimaries(question)) : null;
   const lease = await leases.wait(question);
   if (!lease) return noActiveCluster(question.service);
   const reply = await decide({ ...question, active: lease.cluster_id });
   // Another region's edge has answered under its own lease.
   if (!reply.ok || reply.value.active) return reply;
   const { cluster_id, epoch, valid_ms, is_changing, is_planned = false } = lease;
-  const { chosen, selection } = reply.value;
+  const { chosen, selection, explain } = reply.value;
+  const candidates = explain?.candidates.map((each) =>
+    each.filtered_by === "standby" && former?.includes(each.cluster_id)
+      ? { ...each, filtered_by: "former_primary" as const }
+      : each,
+  );
   return answered({
     ...reply.value,
+    ...(explain && candidates && { explain: { rules: explain.rules, candidates } }),
     // A copy, because the direct path reuses the text of decisions that share `chosen`.
     chosen: { ...chosen },
     selection: { ...selection, reason: `${cluster_id} is the active cluster, in epoch ${epoch}` },
