@@ -425,6 +425,25 @@ describe.each(["fail", "hang"] as const)("all hubs %s", (outage) => {
     expectEach(flags, stage.edition);
   });
 
+  test("a new isolate's first flag waits for a slow read of the stored catalog", async () => {
+    const timed: Act<[unknown, DurationMs]> = async (isolate) => {
+      const startedAt = Date.now();
+      return [await flag(isolate), Date.now() - startedAt];
+    };
+    const slowFault = (): void => {
+      fault();
+      for (const values of stage.platform.stored) values.readMs = 800;
+    };
+    const earlier: Earlier[] = [
+      [6 * MINUTE_MS, () => stage.changeFlag()],
+      [50_000, slowFault],
+    ];
+    const [[first]] = await stage.play([timed], earlier, NEW);
+    for (const values of stage.platform.stored) values.readMs = undefined;
+    expect(first?.[0]).toBe(stage.edition);
+    expect(first?.[1]).toBeLessThanOrEqual(3_000);
+  });
+
   test("keys, locks and registrations fail, and the signal of a held lock aborts", async () => {
     expect(await lossOfLock(fault)).toBeLessThanOrEqual(10_000);
     const [calls] = await stage.play([hubCalls("us-east")], [], UNCACHED);

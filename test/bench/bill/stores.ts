@@ -10,7 +10,10 @@ const KV_WRITE_EVERY_MS: DurationMs = 1_000;
 
 type ValueType = "text" | "json" | "arrayBuffer";
 
-export type KvValues = Map<string, { readonly bytes: ArrayBuffer; readonly at: Millis }>;
+export type KvValues = Map<string, { readonly bytes: ArrayBuffer; readonly at: Millis }> & {
+  /** Replaces the usual time of a read. */
+  readMs?: DurationMs | undefined;
+};
 export type CacheEntries = Map<
   string,
   { readonly bytes: ArrayBuffer; readonly headers: Headers; readonly until: Millis }
@@ -25,7 +28,7 @@ export function kvNamespace(
   const get = async (key: string, options: ValueType | { type?: ValueType; cacheTtl?: number } = {}) => {
     const { type = "text", cacheTtl = KV_CACHE_SECONDS } = typeof options === "string" ? { type: options } : options;
     count("kvReads");
-    const bytes = await nearby(scheduler, KV_MS, key, (local) => {
+    const bytes = await nearby(scheduler, values.readMs ?? KV_MS, key, (local) => {
       if (scheduler.now >= (cached.get(local)?.at ?? 0) + cacheTtl * 1_000)
         cached.set(local, { bytes: values.get(key)?.bytes, at: scheduler.now });
       return cached.get(local)?.bytes;
