@@ -7,7 +7,7 @@
 import { randomUuid } from "../lib/http/random-ids.ts";
 import { pause } from "../lib/waits.ts";
 import { scoped } from "./abort-link.ts";
-import { notify, warn } from "./background.ts";
+import { notify, outliveRequest, warn } from "./background.ts";
 import { isRefusedToken, LockError, UnreachableError } from "./errors.ts";
 import { acquire, type Grant, type LockAccess, type Wish } from "./lock-queue.ts";
 import { IS_WORKER } from "./runtime.ts";
@@ -74,7 +74,12 @@ export function lockMethods(access: LockAccess): LockMethods {
     }
   };
   return {
-    lock,
+    lock(key, work, options) {
+      const ended = lock(key, work, options);
+      // A visitor who disconnects would otherwise stop the work halfway, and leave the lock taken for its TTL.
+      outliveRequest(ended.catch(() => null));
+      return ended;
+    },
     async leader(name, options) {
       const { get } = keyMethods(access.within(DEFAULT_TTL_MS));
       const holder = await get<{ id?: string } | null>(name, { ...options, consistency: "linearizable" });

@@ -8,8 +8,7 @@ test.each([
   const snippet = readText("README.md").split(`\`\`\`${language}\n`)[1]?.split("```")[0] ?? "";
   const linesOf = (text: string): string[] => text.match(/\S.*/g) ?? [];
   const quoted = linesOf(snippet);
-  // The README omits the Worker's lock, which alone needs this import.
-  const example = readText(file).replace(", waitUntil }", " }");
+  const example = readText(file);
   expect(snippet).toContain(call);
   expect(linesOf(example).filter((line) => quoted.includes(line))).toEqual(quoted);
 });
