@@ -1,7 +1,7 @@
 /** The client's methods for keys. */
 import type { InferRequestType } from "hono/client";
 import { pause } from "../lib/waits.ts";
-import { undefinedOn } from "./errors.ts";
+import { ProblemError, undefinedOn } from "./errors.ts";
 import { printerFor } from "./kept-digits.ts";
 import { writeJson } from "./numbers.ts";
 import { waitBefore } from "./retry.ts";
@@ -85,7 +85,7 @@ export interface KeyMethods {
     change: (value: T | undefined) => T | Promise<T>,
     options?: Pick<PutOptions, "scope" | "signal" | "fence">,
   ): Promise<Entry<T>>;
-  /** Returns undefined if there was no such key. */
+  /** Without `consistency`, it deletes the eventual key if there is no strong one. Returns undefined if there was no such key. */
   delete(
     key: string,
     options?: DeleteOptions,
@@ -169,7 +169,12 @@ export function keyMethods(call: Call, cachedGet?: CachedGet): KeyMethods {
       }, options),
     async delete(key, options = {}) {
       const input = writeOf(key, options);
-      const deletion = call(({ api }) => api.state[KEY].$delete(input, initOf(options)));
+      const deletion = call(({ api }) => api.state[KEY].$delete(input, initOf(options))).catch((error: unknown) => {
+        // `get` returns this eventual key, so it must not be reported as absent.
+        const isEventual = error instanceof ProblemError && "eventual_type" in error.problem;
+        if (!isEventual || options.consistency || (scopeOf(options) ?? "global") !== "global") throw error;
+        return state.delete(key, { consistency: "eventual", signal: options.signal });
+      });
       return undefinedOn("key_unknown", deletion);
     },
     async *list(prefix = "", options: ListOptions = {}) {

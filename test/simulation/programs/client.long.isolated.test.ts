@@ -50,6 +50,8 @@ scenario("keys are written, updated without loss, listed over pages and deleted"
   const count = { type: "counter", op: "increment" };
   expect(await state.put("e", count, { consistency: "eventual" })).toMatchObject({ type: "lww", value: count });
   expect(await state.apply("n", count)).toMatchObject({ type: "counter", value: 1 });
+  expect(await state.delete("n", { consistency: "strong" })).toBeUndefined();
+  expect([await state.delete("n"), await state.get("n")]).toMatchObject([{ key: "n" }, undefined]);
   await Promise.all(Array.from({ length: 8 }, () => state.update<number>("hits", (n = 0) => n + 1)));
   expect(await state.get("hits")).toMatchObject({ value: 8 });
   for (let i = 0; i < 17; i++)

@@ -84,7 +84,7 @@ export const deleteKey = operation(described.deleteKey, async (c, { params: { ke
   const eventual = await ask(c, { kind: "state-eventual-get", key }, { to: NEAREST, withinMs: HINT_WITHIN_MS });
   if (!eventual.ok) return reply;
   const detail = `"${key}" is an eventual key (${eventual.value.type}), not a strong one. Delete it with consistency=eventual.`;
-  return refusal({ ...reply.problem, detail });
+  return refusal({ ...reply.problem, detail, extra: { ...reply.problem.extra, eventual_type: eventual.value.type } });
 });
 
 /** `listConflicts` must precede `getKey`, which would also match its path. */
