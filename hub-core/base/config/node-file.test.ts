@@ -354,6 +354,7 @@ test("variables name the listen address and the seeds", () => {
 
 test.each([
   ["security: { tls_enabled: true, cert_file: c.pem }", "needs security.key_file"],
+  ["security: { cert_file: c.pem, key_file: k.pem }", "would serve plain HTTP"],
   [
     "security: { tls_enabled: true }\nnetwork: { listen_host: a.test }",
     "needs security.cert_file and security.key_file",

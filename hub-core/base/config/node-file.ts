@@ -244,6 +244,11 @@ function wildcard(input: NodeFileInput): Contradiction[] {
 /** `tls_enabled` without a certificate means that a proxy on the same machine terminates TLS. */
 function certificate(input: NodeFileInput): Contradiction[] {
   const { security = {}, mesh } = input;
+  if (!mesh && security.tls_enabled === undefined && security.cert_file !== undefined) {
+    const message =
+      "security.cert_file is set, but this node would serve plain HTTP. Set security.tls_enabled to true, or to false to go on without TLS";
+    return [{ path: ["security", "cert_file"], expected: "security.tls_enabled", message }];
+  }
   if (!security.tls_enabled && !mesh) return [];
   const missing = (["cert_file", "key_file"] as const).filter((key) => security[key] === undefined);
   const { listenHost: host, advertiseUrl } = nodeSettingsOf(input);
