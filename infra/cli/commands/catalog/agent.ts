@@ -19,7 +19,7 @@ import { Promotions } from "../../../agent/promotion.ts";
 import { tokenWarnings } from "../../../agent/token-end.ts";
 import { problemError, type Target } from "../../../base/api.ts";
 import { CommandError, usageError } from "../../../base/errors.ts";
-import { readText } from "../../../base/runtime/files.ts";
+import { readText, useStateDirectory } from "../../../base/runtime/files.ts";
 import { readFederationState } from "../../../local/federation-state.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { listenAt } from "../../listen-address.ts";
@@ -81,6 +81,8 @@ async function addParts(parts: AgentPart[], context: AgentContext, options: Agen
     // The stored services include the headers of their checks.
     const { hideStateDirectory } = await import("../../../base/wrangler/secret-files.ts");
     await hideStateDirectory(options.stateDir, progress);
+    // The agent also runs without a disk, and then logs each change that it cannot store.
+    await useStateDirectory(options.stateDir).catch(() => null);
     parts.push(await listenAt(options.consul, "--consul", (at) => ConsulServer.open(at, context, options)));
   }
   if (options.healthPort !== undefined) {
