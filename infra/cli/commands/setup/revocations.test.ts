@@ -54,10 +54,10 @@ test.each([
   ["alice", "use --subject alice"],
   ["alice2@shop.example", "use --subject alice2@shop.example"],
   ["641f338d-3586-4c19-abbb-c02cae0ccefb", ""],
-])("token revoke warns if it gets a name instead of a token's id: %s", async (id, warning) => {
+])("token revoke is refused if it gets a name instead of a token's id: %s", async (id, warning) => {
   edge.says = () => [201, { token_id: id }];
   const run = await runGuarded(edge, "token", "revoke", id);
-  expect(run).toMatchObject({ hasWritten: true, messages: warning && expect.stringContaining(warning) });
+  expect(run).toMatchObject({ hasWritten: !warning, messages: warning && expect.stringContaining(warning) });
 });
 
 test.each([

@@ -58,8 +58,10 @@ async function revoke(token: string | undefined, options: RevokeOptions): Promis
     await guard(await agentLosses(target, token ?? ""), options, "Give that agent a new token first");
   // `mpreg token` gives each token a UUID, and the ids of other issuers are random too.
   else if (/^\D{1,16}$|@/.test(what.token_id ?? ""))
-    progress(
-      `warning: ${what.token_id} looks like a name, but is read as the id of one token. For all tokens of that name, use --subject ${quoted(what.token_id ?? "")}`,
+    await guard(
+      [`${what.token_id} looks like a name, but is read as the id of one token, so the tokens of that name stay valid`],
+      options,
+      `For all of them, use --subject ${quoted(what.token_id ?? "")}`,
     );
   const askedAt = performance.now();
   const revoked = await callOk(target, ({ admin }) => admin.revocations.$post({ header: {}, json: what }));
