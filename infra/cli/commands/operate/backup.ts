@@ -28,6 +28,7 @@ import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../../project.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { confirmingTakeOver } from "../sites/apply.ts";
 import { deviationsOf, gapsOf, replacedLines, restoredText, summaryText, unfinishedText } from "./backup-text.ts";
+import { doubtfulPrimaries } from "./restored-primaries.ts";
 
 export interface SecretOptions {
   readonly keyFile?: string;
@@ -220,7 +221,8 @@ export async function restoreFrom(
     takeOver,
     ignoreClock,
     yes,
-  }: Omit<RestoreOptions, keyof (TargetOptions & SecretOptions)> = {},
+    isDrill,
+  }: Omit<RestoreOptions, keyof (TargetOptions & SecretOptions)> & { readonly isDrill?: boolean } = {},
 ): Promise<Restored> {
   const summary = await checked(file, secret);
   const regions = summary.groups.map(({ group }) => group).filter((group) => group !== GLOBAL);
@@ -229,6 +231,10 @@ export async function restoreFrom(
   if (unknown !== undefined)
     throw usageError(`--${only ? "only" : "without"} ${unknown}: regions in ${file}: ${regions.join(", ")}`);
   warn(gapsOf(summary));
+  if (!only && !isDrill) {
+    const losses = await doubtfulPrimaries(readBackup(file, secret), target);
+    await guard(losses, { yes }, "Stop each of these clusters that no longer has the primary database");
+  }
   const choices = { replace, ...(ignoreClock && ({ ignore_clock: "true" } as const)) };
   /** The check adds its result for each document to `plans`, and the restore takes them. */
   const send = async (query: RestoreInput["query"], doing: string, plans: Restored[]): Promise<Restored> => {

@@ -133,7 +133,7 @@ async function carriedOut(
   const began = Date.now();
   const fresh = await timed("start", () => startPlanet(folder, planet, options, reaper));
   const oldest = Math.min(...summary.groups.map(({ taken_at }) => Date.parse(taken_at)));
-  await timed("restore", () => restoreFrom(file, secret, fresh, { takeOver: true, ignoreClock: true }));
+  await timed("restore", () => restoreFrom(file, secret, fresh, { takeOver: true, ignoreClock: true, isDrill: true }));
   const { keys, differences } = await timed("compare", async () => {
     const copy = join(folder, "restored");
     for (let left = COMPARISONS; ; await sleep(SPREADS_MS)) {

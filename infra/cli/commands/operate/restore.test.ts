@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { testEdge } from "../edge.test-helper.ts";
+import { runGuarded } from "../guarded.test-helper.ts";
 
 const GROUPS = ["global", "us-east", "eu-west"];
 const edge = testEdge();
@@ -137,4 +138,28 @@ test("--replace everything guards what it would overwrite or delete, and only th
   expect(await restore({ lost: { count: 0, names: [] } })).toBeUndefined();
   expect(await restore({ lost }, "--yes")).toBeUndefined();
   expect(written()).toHaveLength(2);
+});
+
+test.each([
+  ["a promotion, which the federation does not know", { type: "agent" }, [], false],
+  [
+    "a promotion, which the federation knows",
+    { type: "agent" },
+    [{ namespace: "shop", service: "db", epoch: 1 }],
+    true,
+  ],
+  ["no promotion", undefined, [], true],
+])("a restore is guarded if it may activate a former primary: %s", async (_, promotion, services, hasWritten) => {
+  const document = documentOf("global");
+  const keys = [{ key: "mpreg/active/shop/db", value: { cluster_id: "db-1", epoch: 1, change: null } }];
+  const declaration = { namespace: "shop", sites: [], services: [{ name: "db", clusters: [], promotion }] };
+  const groups = document.groups.map((group) => ({ ...group, keys, declarations: [{ version: 1, declaration }] }));
+  const checksum = createHash("sha256").update(JSON.stringify(groups)).digest("hex");
+  const active = join(folder, "active");
+  await writeFile(active, JSON.stringify({ ...document, federation_groups: ["global"], groups, checksum }));
+  edge.says = () => [200, { groups: [], services }];
+  const run = await runGuarded(edge, "restore", active);
+  expect(run.hasWritten).toBe(hasWritten);
+  expect(run.messages.includes("shop/db: db-1 becomes active")).toBe(!hasWritten);
+  expect((await runGuarded(edge, "restore", active, "--yes")).hasWritten).toBe(true);
 });
