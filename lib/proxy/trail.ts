@@ -1,6 +1,8 @@
 /** The history of one request, in words for an operator. A request that goes well builds no text. */
 import { PLATFORM_STATUSES } from "../../hub-core/base/checks/platform-statuses.ts";
+import type { Problem } from "../../hub-core/base/problem.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import type { RouteAnswer } from "../../hub-core/catalog/routing/index.ts";
 import type { TroubledRequest } from "../../hub-core/services/traffic/rows.ts";
 import type { Attempt } from "./attempt.ts";
 import type { Ending } from "./ending.ts";
@@ -12,6 +14,7 @@ export interface Traced extends Pick<TroubledRequest, "id" | "host" | "method" |
 
 const SLOW_MS: DurationMs = 2_000;
 const MAX_ATTEMPTS = 8;
+const MAX_LEFT_OUT = 8;
 const MAX_TEXT = 256;
 
 const FAULTS = {
@@ -45,6 +48,8 @@ export class Trail {
   readonly namespace: string;
   readonly service: string;
   fault: keyof typeof FAULTS | null = null;
+  /** The router's reason for naming no cluster. A visitor is not shown it. */
+  refusal: Problem | null = null;
   /** Null until the response begins. */
   status: number | null = null;
   isStalled = false;
@@ -94,13 +99,24 @@ export class Trail {
     const { fault, status, attempts } = this;
     // Browsers cancel requests all the time, for example the long polls of a page that is closed.
     if (fault === "gone" && (status ?? 0) < 500) return isSlow ? ["slow", FAULTS.gone] : null;
-    if (fault) return ["failed", FAULTS[fault]];
+    if (fault) return ["failed", FAULTS[fault] + (this.refusal ? ` (${refusalText(this.refusal)})` : "")];
     if (status === null) return isSlow ? ["slow", "no response had begun when the request was last seen"] : null;
     if (status >= 500) return ["failed", `the cluster answered ${status}`];
     if (this.isStalled) return ["slow", "the body of the response stalled"];
     if (attempts.length > 1) return ["retried", `the request took ${attempts.length} attempts`];
     return isSlow ? ["slow", `the response began after more than ${SLOW_MS / 1_000} s`] : null;
   }
+}
+
+function refusalText({ code, detail, extra }: Problem): string {
+  const candidates = (extra?.explain as RouteAnswer["explain"])?.candidates ?? [];
+  // Every viewer of this namespace can read the text.
+  const leftOut = candidates.flatMap(({ cluster_id, filtered_by: rule }) =>
+    rule && rule !== "namespace" ? `${cluster_id} by the rule ${rule}` : [],
+  );
+  const more = leftOut.length > MAX_LEFT_OUT ? ` and ${leftOut.length - MAX_LEFT_OUT} more` : "";
+  const named = leftOut.length > 0 ? `; left out: ${leftOut.slice(0, MAX_LEFT_OUT).join(", ")}${more}` : "";
+  return `${code}: ${detail.slice(0, MAX_TEXT)}${named}`;
 }
 
 function resultOf({ status, failure, error }: Attempt<Answer>): string {

@@ -55,6 +55,11 @@ export function errorPage({ fault, context: { visit, service } }: VisitRefusal):
   return plainPage(status, visit.id, status === 503 ? service.downPage : null);
 }
 
+/** The sentence that the page of this fault shows. */
+export function adviceFor(fault: VisitRefusal["fault"]): string {
+  return TEXTS[STATUS_OF[fault]][1];
+}
+
 /** Whether the request is a browser's, which would show a problem's JSON to a person. */
 export function acceptsHtml({ headers }: Visit): boolean {
   return /(^|,)\s*text\/html\s*(,|$|;(?![^,]*\bq=0(\.0*)?\s*(,|$)))/i.test(headers.get("accept") ?? "");

@@ -8,7 +8,7 @@ import { isFaultOfEdge } from "../proxy/ending.ts";
 import type { Trail } from "../proxy/trail.ts";
 import { ATTEMPTS_HEADER, ERROR_HEADER, proxyLoop } from "../proxy/upstream-request.ts";
 import { provenanceOf } from "./messages.ts";
-import { acceptsHtml, errorPage, type Page } from "./pages.ts";
+import { acceptsHtml, adviceFor, errorPage, type Page } from "./pages.ts";
 import type { VisitRefusal } from "./proxied-visit.ts";
 import type { StatedDecision } from "./source.ts";
 
@@ -36,13 +36,14 @@ export function errorProblem(refusal: VisitRefusal): ProblemAnswer {
   return { status: problem.status, problem, headers };
 }
 
-/** A browser gets a site's page instead of the problem, which may name clusters. */
+/** A visitor learns nothing about clusters. A browser gets a site's page, and a program the error's code. */
 export function pageOrProblem(refusal: VisitRefusal): Page | ProblemAnswer {
   const { visit, source } = refusal.context;
   const answer = errorProblem(refusal);
-  const { status, problem } = answer;
+  if (!answer.problem) return answer;
+  const problem = shownToVisitor(answer.problem, visit.id, adviceFor(refusal.fault));
   // A refused token is a mistake in the Worker, whose developer needs the detail.
-  if (!problem || !acceptsHtml(visit) || status === 401 || status === 403) return answer;
+  if (!acceptsHtml(visit) || answer.status === 401 || answer.status === 403) return { ...answer, problem };
   const page = marked(errorPage(refusal), problem, source.trail);
   // A client tries its next edge only after the problem itself. It shows the page if none is left.
   if (source.trail.attempts.length === 0 && isFaultOfEdge(problem, problem.extra?.reached))
@@ -51,6 +52,14 @@ export function pageOrProblem(refusal: VisitRefusal): Page | ProblemAnswer {
       problem: { ...problem, extra: { ...problem.extra, page: page.text, page_headers: page.headers } },
     };
   return page;
+}
+
+/** A mistake in the request keeps its detail. Any other detail is in the list of requests, under the request's id. */
+function shownToVisitor(problem: Problem, id: string, advice: string): Problem {
+  const { status, extra } = problem;
+  if (status < 500 && status !== 404) return { ...problem, extra: { ...extra, request_id: id } };
+  // With `reached`, a client knows that it may try its next edge.
+  return { ...problem, detail: advice, extra: { request_id: id, reached: extra?.reached } };
 }
 
 /** Without the attempts, a client would take the page for that of a gateway, and leave an edge that works. */

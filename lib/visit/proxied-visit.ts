@@ -200,12 +200,9 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
 
   #errorFor(fault: VisitRefusal["fault"], outcome: Outcome | null): E {
     const refusal = fault === "unreachable" ? this.#context.source.refusal : null;
-    const error = this.rules.errors({
-      fault,
-      outcome,
-      problem: refusal ?? (outcome && fault !== "unreachable" && this.#session ? null : this.#problem),
-      context: this.#context,
-    });
+    const problem = refusal ?? (outcome && fault !== "unreachable" && this.#session ? null : this.#problem);
+    const error = this.rules.errors({ fault, outcome, problem, context: this.#context });
+    this.trail.refusal = problem;
     this.trail.fault = fault;
     this.trail.status = error.status;
     return error;

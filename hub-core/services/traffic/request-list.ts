@@ -43,7 +43,9 @@ export class RequestList {
   }
 
   add(request: TroubledRequest): void {
-    const key = `${request.namespace} ${request.service} ${request.kind}`;
+    // A Worker may take a service's name from its visitor, who could otherwise make any number of groups.
+    const service = request.reason.includes("(service_unknown:") ? "" : request.service;
+    const key = `${request.namespace} ${service} ${request.kind}`;
     const group = this.#groups.get(key) ?? { size: 0, entries: [] };
     const size = JSON.stringify(request).length;
     this.#groups.set(key, group);

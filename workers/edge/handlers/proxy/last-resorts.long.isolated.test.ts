@@ -60,6 +60,7 @@ async function shop() {
     await region.ask("hub-1", { kind: "registry-status" });
   }
   return {
+    token,
     service,
     states,
     received,
@@ -199,4 +200,32 @@ test("ROUTE-98: refused visits request few checks of a copy that has long been d
   expect(checks()).toBe(0);
   for (let i = 0; i < 10; i++, await pass(1)) await visit();
   expect(checks()).toBe(1);
+});
+
+test.each<[string, State | null, Record<string, string>, string, RegExp]>([
+  ["no copy can be reached", "refuses", {}, REFUSED, /left out: secret by the rule \w+.*could not connect/],
+  ["no copy fits", "works", { "x-mpreg-jurisdiction": "eu" }, REFUSED, /left out: secret by the rule jurisdiction/],
+  ["the service is unknown", null, {}, "service_unknown", /service_unknown: no cluster offers web-/],
+])("if %s, a visitor's JSON has a code and an id, and the list of requests has the reason", async (...row) => {
+  const [, state, headers, code, reason] = row;
+  const { add, visit, pass, send, token } = await shop();
+  await (state ? add("secret", state) : add("other", "works", { services: [{ name: "other" }] }));
+  const response = await visit("GET", headers);
+  const { request_id: id, ...problem } = (await response.json()) as Record<string, string>;
+  expect(Object.keys(problem).sort()).toEqual(["code", "detail", "status", "title", "type"]);
+  expect([problem.code, id]).toEqual([code, response.headers.get("x-request-id")]);
+  expect(problem.detail).not.toMatch(/secret|cluster|web-/);
+  await pass(30);
+  const listed = await send(`/api/requests?id=${id}`, { headers: { authorization: token } });
+  expect(await listed.text()).toMatch(reason);
+});
+
+test("a visitor's JSON names no copy that was tried, but its header does, and plain /proxy keeps the detail", async () => {
+  const { add, visit, send, service, states } = await shop();
+  await add("secret", "works");
+  states.set("secret", "refuses");
+  const response = await visit("POST");
+  expect(response.headers.get("x-mpreg-cluster")).toBe("secret");
+  expect(await response.text()).not.toContain("secret");
+  expect(await (await send(`/proxy/${service}/`)).text()).toContain("secret");
 });

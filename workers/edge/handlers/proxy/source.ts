@@ -156,7 +156,9 @@ export class EdgeSource implements VisitSource {
     // Healthy standbys do not help a caller that only the active cluster may serve.
     const lacksActive = !isFiltered && feature?.rules?.isSingleActive(namespace, service);
     // The client chooses the service and the namespace, so a request counts only if the catalog has them.
-    if (tried.length === 0 && !(status === 503 && (lacksActive || (await this.#isDown())))) return;
+    const isCounted = tried.length > 0 || (status === 503 && (lacksActive || (await this.#isDown())));
+    // A visitor's error has only an id, under which an operator must find the reason.
+    if (!isCounted) return this.health?.reportTrouble();
     const isPicked = isFiltered || (call.position !== null && rules.positionSteers);
     feature?.proxied({
       namespace,
