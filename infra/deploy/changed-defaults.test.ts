@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { ActiveService } from "../../hub-core/services/active/answers.ts";
 import { changedDefaults } from "./changed-defaults.ts";
+import { hasDefaultCache } from "./changed-deployment.ts";
 import { deployable } from "./deployable.ts";
 
 const FEDERATION = `federation: { name: one }
@@ -55,4 +56,27 @@ test.each([
   const { federation } = deployable(`${FEDERATION}\nsecurity: { authorization: { ${keys} } }`, "my.yaml");
   const changes = changedDefaults(federation, { versions: ["0.6.0"], hasRequestHeaders });
   expect(changes.filter((each) => each.includes("--role agent"))).toHaveLength(times);
+});
+
+test.each([
+  [{}, {}, 1],
+  [{}, { cache: true }, 0],
+  [{}, { cache: false }, 0],
+  [{ delivery: "dns" }, {}, 0],
+  [{ service: "other" }, {}, 0],
+])("an update with the site %j and the service %j names the cache %i times", (site, service, times) => {
+  const { federation } = deployable(`${FEDERATION}\nsecurity: { ${CLOSED} }`, "my.yaml");
+  const declaration = { sites: [{ service: "web", paths: [], ...site }], services: [{ name: "web", ...service }] };
+  const running = { versions: ["0.6.0"], hasDefaultCache: hasDefaultCache(declaration as never) };
+  expect(changedDefaults(federation, running).filter((each) => each.includes("cache: true"))).toHaveLength(times);
+});
+
+test.each([
+  ["/proxy", true, 1],
+  ["/proxy", false, 0],
+  ["/api/route", true, 0],
+])("an update with an open %s and request_headers (%s) names strangers %i times", (path, hasRequestHeaders, times) => {
+  const { federation } = deployable(`${FEDERATION}\nsecurity: { authorization: { open: [${path}] } }`, "my.yaml");
+  const changes = changedDefaults(federation, { versions: ["0.6.0"], hasRequestHeaders });
+  expect(changes.filter((each) => each.includes("/proxy without a token"))).toHaveLength(times);
 });

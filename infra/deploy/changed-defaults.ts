@@ -2,7 +2,7 @@
 import type { Federation } from "../../hub-core/base/config/index.ts";
 import type { Deployed } from "./changed-deployment.ts";
 
-type Running = Pick<Deployed, "versions" | "hasRequestHeaders" | "active">;
+type Running = Pick<Deployed, "versions" | "hasRequestHeaders" | "hasDefaultCache" | "active">;
 
 interface ChangedDefault {
   /** The first version with the new default. */
@@ -49,6 +49,19 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
     affects: ({ proxy }) => !proxy.hasRetiredKey,
     change:
       "visits are always protected: browsers get error pages, and copies that fail only their checks are last resorts. If a failing check must stop a service's visits, give the service last_resorts: false",
+  },
+  {
+    since: "0.7.0",
+    affects: (_, { hasDefaultCache = false }) => hasDefaultCache,
+    change:
+      "a site caches only the files whose response allows it, so its copies may get more requests. Send Cache-Control, or give the service cache: true",
+  },
+  {
+    since: "0.7.0",
+    affects: ({ security }, { hasRequestHeaders = false }) =>
+      hasRequestHeaders && security.method === "jwt" && security.open.includes("/proxy"),
+    change:
+      "a request to /proxy without a token never gets a service's request_headers. Give tokens to the callers that need them",
   },
 ];
 

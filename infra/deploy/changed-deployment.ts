@@ -9,6 +9,7 @@ import { fetchAsMpreg } from "../../client/user-agent.ts";
 import { type Federation, withoutPlaceholders } from "../../hub-core/base/config/index.ts";
 import type { ActiveList, ActiveService } from "../../hub-core/services/active/answers.ts";
 import type { Declaration } from "../../hub-core/services/declaration/declaration.ts";
+import { servicesOf } from "../../hub-core/services/declaration/service-hosts.ts";
 import { counted } from "../base/plural.ts";
 import type { RegionAddress } from "../base/rollout/region-health.ts";
 import { UnusablePath, writeJson } from "../base/runtime/files.ts";
@@ -29,6 +30,8 @@ export interface Deployed {
   readonly active?: readonly ActiveService[];
   /** True if a running service has `request_headers`. */
   readonly hasRequestHeaders?: boolean;
+  /** True if a running site leaves the use of the cache to the default. */
+  readonly hasDefaultCache?: boolean;
 }
 
 interface Asking extends Pick<Deployed, "previous">, Pick<RegionAddress, "token"> {
@@ -95,13 +98,15 @@ export async function deployedNow(
   const hubs = recorded?.hubs.filter(({ region }) => !undeployed.includes(region)) ?? [];
   const reports = await Promise.all(reported);
   const running = reports.find(({ version }) => version !== undefined);
+  const declarations = running?.url ? await declarationsAt(running.url, token).catch(() => []) : [];
   return {
     previous: recorded && hubs.length > 0 ? { ...recorded, hubs } : null,
     listed,
     jurisdictions: new Map(reports.map(({ id, jurisdiction = null }) => [id, jurisdiction])),
     versions: reports.flatMap(({ version }) => version ?? []),
     active: running?.url ? await activeAt(running.url, token).catch(() => []) : [],
-    hasRequestHeaders: running?.url ? await hasRequestHeadersAt(running.url, token).catch(() => false) : false,
+    hasRequestHeaders: declarations.some(hasRequestHeaders),
+    hasDefaultCache: declarations.some(hasDefaultCache),
   };
 }
 
@@ -133,15 +138,25 @@ async function activeAt(url: string, token: RegionAddress["token"]): Promise<rea
   return services;
 }
 
-async function hasRequestHeadersAt(url: string, token: RegionAddress["token"]): Promise<boolean> {
+async function declarationsAt(url: string, token: RegionAddress["token"]): Promise<Declaration[]> {
   const listed = await get(`${url}/api/sites?clusters=count`, token);
   const { services = [] } = (await listed.json()) as { readonly services?: readonly { readonly namespace: string }[] };
+  const found: Declaration[] = [];
   for (const namespace of new Set(services.map((each) => each.namespace))) {
     const exported = await get(`${url}/api/sites/export?${new URLSearchParams({ namespace })}`, token);
     const { declaration } = (await exported.json()) as { readonly declaration?: Declaration };
-    if (declaration?.services.some(({ request_headers = {} }) => Object.keys(request_headers).length > 0)) return true;
+    if (declaration) found.push(declaration);
   }
-  return false;
+  return found;
+}
+
+function hasRequestHeaders({ services }: Declaration): boolean {
+  return services.some(({ request_headers = {} }) => Object.keys(request_headers).length > 0);
+}
+
+export function hasDefaultCache({ sites = [], services }: Declaration): boolean {
+  const proxied = sites.filter(({ delivery }) => delivery !== "dns").flatMap(servicesOf);
+  return services.some(({ name, cache }) => cache === undefined && proxied.includes(name));
 }
 
 async function listedAt(url: string, token: RegionAddress["token"]): Promise<readonly DeployedHub[]> {

@@ -58,8 +58,51 @@ test.each([
   ["a HEAD", true, false, {}, "HEAD"],
 ])("%s with cache: %s may use the cache: %s", async (_, cache, expected, headers, method) => {
   const world = new World({ cache, affinity: "cookie" });
-  await world.visit("/bill.pdf", headers, { method });
+  world.does.a = world.does.b = status(200, { "cache-control": "max-age=60" });
+  await world.visit("/logo.png");
+  await world.visit("/logo.png", headers, { method });
   expect(world.received.cf).toEqual(expected ? { vary: expect.anything() } : UNCACHED);
+});
+
+let files = 0;
+
+/** Returns a function that visits one new URL, and tells whether the request could use the cache. */
+function fileOf(world: World): (headers: Record<string, string>, code?: number) => Promise<boolean> {
+  const path = `/invoice-${files++}.pdf`;
+  return async (headers, code = 200) => {
+    world.does.a = world.does.b = status(code, headers);
+    await world.visit(path);
+    return "vary" in (world.received.cf as object);
+  };
+}
+
+test.each<[Record<string, string>, number, boolean]>([
+  [{}, 200, false],
+  [{ "cache-control": "must-revalidate" }, 200, false],
+  [{ "cache-control": "private, max-age=60" }, 200, false],
+  [{ "cache-control": "public, s-maxage=0, max-age=60" }, 200, false],
+  [{ "cache-control": "max-age=60", "set-cookie": "session=1" }, 200, false],
+  [{ "cache-control": "max-age=60", "cdn-cache-control": "no-store" }, 200, false],
+  [{ "cache-control": "max-age=60" }, 302, false],
+  [{ expires: "0" }, 200, false],
+  [{ expires: "Fri, 01 Jan 2100 00:00:00 GMT" }, 200, true],
+  [{ "cache-control": "public" }, 200, true],
+  [{ "cache-control": "max-age=60" }, 200, true],
+])("by default, a file with %j and the status %i may use the cache after its first request: %s", async (...row) => {
+  const [headers, code, expected] = row;
+  const get = fileOf(new World());
+  expect([await get(headers, code), await get(headers, code)]).toEqual([false, expected]);
+});
+
+test("a file's permission to be cached ends with its lifetime or its header, and covers no other URL", async () => {
+  const world = new World();
+  const [get, allows] = [fileOf(world), { "cache-control": "max-age=10" }];
+  await get(allows);
+  expect(await fileOf(world)(allows)).toBe(false);
+  await world.pass(6_000);
+  expect(await get(allows)).toBe(true);
+  await world.pass(6_000);
+  expect([await get(allows), await get({}), await get({})]).toEqual([false, true, false]);
 });
 
 test("a stripped path is not cached under the URL of another service", async () => {
@@ -67,7 +110,7 @@ test("a stripped path is not cached under the URL of another service", async () 
   const paths = [{ prefix: "/blog", service: "web", strip: true }];
   world.region.apply(
     [{ hosts: [WWW], service: "shop", paths }],
-    [{ name: "shop" }, { name: "web", host_header: "site" }],
+    [{ name: "shop" }, { name: "web", host_header: "site", cache: true }],
   );
   await world.visit("/blog/logo.png");
   expect(world.received.cf).toEqual({ ...UNCACHED, resolveOverride: RECORD });

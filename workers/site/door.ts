@@ -77,7 +77,10 @@ function doorOf<A extends Answer>(visitor: Visitor<A>, outbound: Outbound, scope
     gone: visitor.gone,
     whenDone: visitor.whenDone?.bind(visitor),
     transport: (rewrite) => visitor.transport(outbound, rewrite, scope),
-    respond: (answer, edit) => (edit ? visitor.edited(answer, edit) : answer),
+    respond(answer, edit) {
+      visitor.answered?.(answer);
+      return edit ? visitor.edited(answer, edit) : answer;
+    },
     respondWithError: (page) => page,
   };
 }

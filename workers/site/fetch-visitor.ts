@@ -11,6 +11,7 @@ import { hasCredentials, isWebSocket } from "../../lib/proxy/upstream-request.ts
 import type { AnswerEdit, RequestEdit } from "../../lib/visit/messages.ts";
 import { FetchTransport } from "../base/proxy/transport.ts";
 import type { Scope } from "./follower.ts";
+import { isShareable, noteResponse } from "./shareable.ts";
 import type { SiteVisit } from "./visit.ts";
 import type { Outbound, Visitor } from "./visitor.ts";
 
@@ -23,6 +24,8 @@ export class FetchVisitor implements Visitor<Response> {
   readonly isUpgrade: boolean;
   /** Listening to the request's signal would cost about a tenth of the throughput. */
   readonly gone = null;
+  /** Set if the response decides whether later requests for its URL may use the cache. */
+  #judged: { readonly url: string; readonly passesCache: boolean } | undefined;
 
   constructor(request: Request, visit: SiteVisit) {
     this.request = request;
@@ -38,10 +41,7 @@ export class FetchVisitor implements Visitor<Response> {
     // Only from within its network does Cloudflare accept this header for a public copy (error 1000).
     if (!env.MPREG_SELF_HOSTED && visit.address) headers.set("cf-connecting-ip", visit.address);
     if (this.isUpgrade) headers.set("upgrade", "websocket");
-    // The cache keeps a personal file that lacks `Cache-Control`. Both sets of headers are tested, because
-    // only the received ones have MPREG's own cookies, and only the sent ones have `request_headers`.
-    const isPersonal = hasCredentials(visit.headers) && hasCredentials(headers);
-    const mayCache = service.rules.cache ?? !(isPersonal || headers.has("range"));
+    const mayCache = service.rules.cache ?? this.#mayCacheByDefault(headers);
     return new FetchTransport({
       request,
       method,
@@ -88,6 +88,20 @@ export class FetchVisitor implements Visitor<Response> {
         });
       },
     });
+  }
+
+  #mayCacheByDefault(sent: Headers): boolean {
+    const { method, scheme, authority, path, search, headers } = this.visit;
+    // Both sets of headers are tested, because only the received ones have MPREG's own cookies, and only the sent ones
+    // have `request_headers`.
+    if (method !== "GET" || sent.has("range") || (hasCredentials(headers) && hasCredentials(sent))) return false;
+    const url = `${scheme}://${authority}${path}${search}`;
+    this.#judged = { url, passesCache: isShareable(url, Date.now()) };
+    return this.#judged.passesCache;
+  }
+
+  answered(answer: Response): void {
+    if (this.#judged) noteResponse(this.#judged.url, answer, this.#judged.passesCache, Date.now());
   }
 
   edited(answer: Response, edit: AnswerEdit): Response {

@@ -31,8 +31,8 @@ describe("requests", () => {
     expect(world.received.request.redirect).toBe("manual");
   });
 
-  test("Cloudflare's cache is left to the application's headers, including Vary", async () => {
-    const world = new World();
+  test("with cache: true, Cloudflare's cache is left to the application's headers, including Vary", async () => {
+    const world = new World({ cache: true });
     await world.visit("/logo.png");
     expect(world.received.cf).toEqual({ vary: { default: { action: "passthrough" } } });
   });

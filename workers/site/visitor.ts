@@ -21,6 +21,8 @@ export interface Visitor<A extends Answer> {
   whenDone?(listener: () => void): void;
   /** `rewrite` changes a copy of the visitor's headers into those for the cluster. */
   transport(outbound: Outbound, rewrite: RequestEdit, scope: Scope): Transport<A>;
+  /** Gets the cluster's response before it is edited. */
+  answered?(answer: A): void;
   /** Returns the response with changed headers. */
   edited(answer: A, edit: AnswerEdit): A;
 }

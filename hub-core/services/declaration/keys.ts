@@ -164,7 +164,7 @@ export const SERVICE = {
   cache: plain(
     z.boolean().optional(),
     "With `true`, every `GET` may use [Cloudflare's cache](../sites/REQUESTS.md#cloudflares-cache). With `false`, none does.",
-    { edges: true, otherwise: "only without credentials and `Range`" },
+    { edges: true, otherwise: "only if the response allows it, and without credentials and `Range`" },
   ),
   public: plain(
     z.boolean().default(false),
