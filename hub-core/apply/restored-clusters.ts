@@ -2,7 +2,6 @@
 
 import { type Refusal, refused } from "../base/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../base/types.ts";
-import { armsOf, isOn, sidesOf } from "../catalog/routing/index.ts";
 import type { Host, States } from "../hub/feature.ts";
 import type { Request } from "../hub/requests/requests.ts";
 import { serversOf } from "../services/serving/serving.ts";
@@ -62,15 +61,12 @@ function servicesOf(
   return services.map(({ name }) => {
     const decided = active.of(namespace, name);
     const activeOf = (): ClusterId | null | undefined => (decided?.change?.to === id ? id : decided?.cluster_id);
-    const arms = armsOf(splits, namespace, name) ?? [];
-    const sides = sidesOf(arms.filter(({ canary }) => !canary));
     return serversOf({ catalog, splits, activeOf }, namespace, name).map(
-      ({ id, isHealthy, hold, cluster: { record } }) => {
-        const hasShare = record.services.some(
-          (each) => each.name === name && sides.some(({ side }) => isOn(side, each)),
-        );
-        return { id, isHealthy, isHeld: hold !== null || !hasShare || (countsDrains && record.draining) };
-      },
+      ({ id, isHealthy, isWithheld, hold, cluster: { record } }) => ({
+        id,
+        isHealthy,
+        isHeld: hold !== null || isWithheld || (countsDrains && record.draining),
+      }),
     );
   });
 }

@@ -71,7 +71,7 @@ const SAFE: Record<string, readonly string[]> = {
   "It only asks for a check or a message.": ["clusters check", "notifications test"],
   "It concerns only the item that it names.": ["proposals vote", "proposals withdraw", "incidents"],
   "The hub refuses to replace a split or a running canary.": ["canary start"],
-  "A stopped version still serves if no other can.": ["canary stop"],
+  "It is an emergency brake, whose answer says if no cluster is left.": ["canary stop"],
   "It waits for the key, and never overwrites it.": ["lock"],
   "It refuses to leave stored data behind without --leave-behind.": ["start", "start-node"],
   "It refuses another server's file, keys or disk.": ["join"],

@@ -80,3 +80,15 @@ test.each([
   const changes = changedDefaults(federation, { versions: ["0.6.0"], hasRequestHeaders });
   expect(changes.filter((each) => each.includes("/proxy without a token"))).toHaveLength(times);
 });
+
+test.each([
+  [0, false, 1],
+  [1, false, 1],
+  [0.5, false, 0],
+  [0.5, true, 1],
+])("an update with a share of %d names withheld versions if some may exist", (share, withholds, count) => {
+  const routing = `routing: { splits: { web: [{ version: "2", share: ${share} }] } }`;
+  const { federation } = deployable(`${FEDERATION}\nsecurity: { ${CLOSED} }\n${routing}`, "my.yaml");
+  const named = changedDefaults(federation, { versions: ["0.6.0"], withholds });
+  expect(named.filter((change) => change.includes("priority"))).toHaveLength(count);
+});

@@ -1,8 +1,9 @@
 /** Names the new defaults that an update brings to one federation, because its callers may have relied on the old ones. */
 import type { Federation } from "../../hub-core/base/config/index.ts";
+import { hasUnusedSide } from "../../hub-core/catalog/routing/splits.ts";
 import type { Deployed } from "./changed-deployment.ts";
 
-type Running = Pick<Deployed, "versions" | "hasRequestHeaders" | "hasDefaultCache" | "active">;
+type Running = Pick<Deployed, "versions" | "hasRequestHeaders" | "hasDefaultCache" | "withholds" | "active">;
 
 interface ChangedDefault {
   /** The first version with the new default. */
@@ -62,6 +63,12 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
       hasRequestHeaders && security.method === "jwt" && security.open.includes("/proxy"),
     change:
       "a request to /proxy without a token never gets a service's request_headers. Give tokens to the callers that need them",
+  },
+  {
+    since: "0.7.0",
+    affects: ({ routing }, { withholds = false }) => withholds || hasUnusedSide(routing.splits),
+    change:
+      "a stopped version, or one without a share in a split, gets no traffic even while the other versions are down. Use priority for a backup",
   },
 ];
 

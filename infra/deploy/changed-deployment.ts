@@ -6,7 +6,9 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Health, ListedHub, RegistryStatus } from "../../client/answers.ts";
 import { fetchAsMpreg } from "../../client/user-agent.ts";
+import type { Splits } from "../../hub-core/base/config/hub-config.ts";
 import { type Federation, withoutPlaceholders } from "../../hub-core/base/config/index.ts";
+import { hasUnusedSide } from "../../hub-core/catalog/routing/splits.ts";
 import type { ActiveList, ActiveService } from "../../hub-core/services/active/answers.ts";
 import type { Declaration } from "../../hub-core/services/declaration/declaration.ts";
 import { servicesOf } from "../../hub-core/services/declaration/service-hosts.ts";
@@ -32,6 +34,8 @@ export interface Deployed {
   readonly hasRequestHeaders?: boolean;
   /** True if a running site leaves the use of the cache to the default. */
   readonly hasDefaultCache?: boolean;
+  /** True if a canary has stopped a version, or a split leaves some clusters without a share. */
+  readonly withholds?: boolean;
 }
 
 interface Asking extends Pick<Deployed, "previous">, Pick<RegionAddress, "token"> {
@@ -107,6 +111,7 @@ export async function deployedNow(
     active: running?.url ? await activeAt(running.url, token).catch(() => []) : [],
     hasRequestHeaders: declarations.some(hasRequestHeaders),
     hasDefaultCache: declarations.some(hasDefaultCache),
+    withholds: running?.url ? await withholdsAt(running.url, token).catch(() => false) : false,
   };
 }
 
@@ -235,3 +240,13 @@ export function lossAdvice(
 
 export const UNNOTICED = "no region listed its hubs, so a renamed or removed hub would go unnoticed.";
 export const TO_ASK = "To let mpreg ask them, give --token or export the users' key.";
+
+async function withholdsAt(url: string, token: RegionAddress["token"]): Promise<boolean> {
+  const read = async <T>(path: string): Promise<Partial<T>> =>
+    (await (await get(url + path, token)).json()) as Partial<T>;
+  const [{ canaries = [] }, { effective }] = await Promise.all([
+    read<{ canaries: { state: string }[] }>("/api/canaries"),
+    read<{ effective: { routing?: { splits?: Splits } } }>("/admin/config"),
+  ]);
+  return canaries.some(({ state }) => state === "stopped") || hasUnusedSide(effective?.routing?.splits ?? {});
+}

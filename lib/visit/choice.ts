@@ -183,7 +183,7 @@ export class VisitChoice implements Choice {
     // The router names only one side of a split. Visitors leave it for a fault, but not for load.
     const mayStay = found.some((each) => isFine(each) || !isDoubted(this.#cautionOf(each)));
     const more = mayStay ? [] : health.rankAtOnce([...than, ...found.map(({ cluster_id }) => cluster_id)]);
-    const all = [...found, ...more.filter(({ cluster_id }) => !health.isStopped(cluster_id))];
+    const all = [...found, ...more];
     const open = [...all.filter(isFine), ...all.filter((each) => !isFine(each) && !this.#isEjected(each))];
     const passed = all.slice(0, Math.max(1, all.findIndex(isFine))).filter((each) => !isFine(each));
     if (isWanted && passed[0] && health.endpoints.isTelling(kindOf(this.#context.visit)))
@@ -198,7 +198,7 @@ export class VisitChoice implements Choice {
 
   /** Whether only its ejection keeps the router from naming the endpoint. */
   #isOpen({ cluster_id }: Target): boolean {
-    return this.#health.standing(cluster_id) === "usable" && !this.#health.isStopped(cluster_id);
+    return this.#health.standing(cluster_id) === "usable" && !this.#health.withheldBy(cluster_id);
   }
 
   /** Chooses one of the next two endpoints by their shares. A backup is no match for a peer with a higher priority. */
@@ -262,7 +262,9 @@ export class VisitChoice implements Choice {
     const health = this.#health;
     const hasBetter = others.length > 0;
     const isSick = this.#isEjected(target) && others.some((other) => !this.#isEjected(other));
-    const standing = isSick || (hasBetter && health.isStopped(cluster_id)) ? "stopped" : health.standing(cluster_id);
+    // Nobody has judged a version that a split merely leaves out, so its sessions may end by themselves.
+    const isWithheld = (health.withheldBy(cluster_id) ?? "unlisted") !== "unlisted";
+    const standing = isSick || isWithheld ? "stopped" : health.standing(cluster_id);
     return decide(DECISIONS.keep, { standing, hasBetter, isCutOff: health.isCutOff });
   }
 
@@ -277,7 +279,7 @@ export class VisitChoice implements Choice {
     // No peer is known to work, and any of them may be repaired first. The router names only a few at a time.
     for (const passed: ClusterId[] = []; passed.length < MAX_PEERS_TRIED;) {
       const next = health.rankAtOnce(passed);
-      const due = next.find((each) => !isSameEndpoint(each, own) && !health.isStopped(each.cluster_id) && isDue(each));
+      const due = next.find((each) => !isSameEndpoint(each, own) && isDue(each));
       if (due || next.length === 0) return due;
       passed.push(...next.map(({ cluster_id }) => cluster_id));
     }

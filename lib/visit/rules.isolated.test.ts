@@ -82,7 +82,7 @@ function sourceOf(scene: Scene, visit: Visit, reports: string[]): VisitSource {
     rankAtOnce: (than) => outside(ranked, than),
     lastResorts: (than) => outside(scene.lastResorts ?? [], than),
     standing: () => "usable",
-    isStopped: () => false,
+    withheldBy: () => null,
     hasCanary: () => false,
     pinned: async () => undefined,
     async awaitRecent() {

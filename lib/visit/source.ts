@@ -2,7 +2,7 @@
 
 import type { Problem } from "../../hub-core/base/problem.ts";
 import { type ClusterId, type DurationMs, invariant } from "../../hub-core/base/types.ts";
-import type { RouteAnswer, RouteTarget } from "../../hub-core/catalog/routing/index.ts";
+import type { RouteAnswer, RouteTarget, WithheldBy } from "../../hub-core/catalog/routing/index.ts";
 import type { TrafficOutbox } from "../../hub-core/services/traffic/batches.ts";
 import type { Findings, Sample } from "../../hub-core/services/traffic/samples.ts";
 import type { Target } from "../proxy/candidates.ts";
@@ -75,8 +75,8 @@ export interface HealthSource {
   /** The endpoints that the router leaves out although no operator has closed them. */
   lastResorts(than: readonly ClusterId[], active?: ClusterId): Target[];
   standing(cluster: ClusterId): ClusterStanding;
-  /** True if a canary has stopped the cluster's version. */
-  isStopped(cluster: ClusterId): boolean;
+  /** Why the router keeps this visit from the cluster's version, or null. */
+  withheldBy(cluster: ClusterId): WithheldBy | null;
   hasCanary(): boolean;
   /** The endpoint that the value of an affinity cookie names. */
   pinned(value: string): Promise<Target | undefined>;

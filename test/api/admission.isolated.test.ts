@@ -102,6 +102,16 @@ const isStopped = async () => {
   await post("/api/canaries/web/start", { version: "2.5.0" });
   await post("/api/canaries/web/stop");
 };
+const stopsThird = async () => {
+  await register("b", { version: "3.0.0" }, { cluster_id: "third", endpoints: [{ url: "http://127.0.0.1:3" }] });
+  await post("/api/canaries/web/stop", { version: "3.0.0" });
+};
+const splits = (arm: { version: string; share: number }) => async () => {
+  const body = JSON.stringify({ routing: { splits: { web: [arm] } } });
+  const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
+  const response = await fetch(`${EDGE}/admin/config`, { method: "PUT", headers, body });
+  expect(response.status, await response.text()).toBe(200);
+};
 const isStandby = async () => {
   await backsUp("a")();
   await declare({ failover: "single_active", automatic_failover: false });
@@ -207,8 +217,16 @@ const STATES: [state: string, steps: (() => Promise<unknown>)[], beside: string,
   ["full", [offers({ capacity: 10 }), () => post("/api/clusters/cluster-a/heartbeat", { load: 1 })], "b", ""],
   ["a backup", [backsUp("a")], "b", "a"],
   ["of weight 0", [offers({ weight: 0 })], "b", "a"],
-  ["a stopped version", [isStopped], "b", "a"],
-  ["a stopped version beside a backup", [isStopped, backsUp("b")], "b", "a"],
+  ["a stopped version", [isStopped], "b", ""],
+  ["a stopped version beside a backup", [isStopped, backsUp("b")], "b", ""],
+  ["a version with a share of 0", [splits({ version: "2.5.0", share: 0 })], "b", ""],
+  ["a version that a full split leaves out", [splits({ version: "2.4.0", share: 1 })], "b", ""],
+  [
+    "a version with a share of 0 in a split that a stop suspends",
+    [splits({ version: "2.5.0", share: 0 }), stopsThird],
+    "b",
+    "",
+  ],
   ["before a window", [hasWindow({}, HOUR / 2)], "ab", "a"],
   ["in a window", [hasWindow()], "b", "a"],
   ["in a window beside a backup", [hasWindow(), backsUp("b")], "b", "a"],
@@ -227,6 +245,28 @@ test.each(STATES)("ROUTE-9: and about the last cluster, if it is %s", async (sta
   // Before a site shows an error, it tries the clusters that no operator has closed, because checks can be wrong.
   const site = alone || (state === "unhealthy" || state === "full" ? "a" : "b");
   expect(await askEveryWay([...steps, fails("b")])).toEqual({ ...everywhere(alone), site });
+});
+
+test("ROUTE-64: a stopped version replaces no drained cluster, and keeps none in a window closed", async () => {
+  expect(await askEveryWay([isStopped, drains("b")])).toEqual(everywhere(""));
+  const [starts_at, ends_at] = [0, HOUR].map((ms) => new Date(Date.now() + ms).toISOString());
+  const steps = [
+    () => post("/api/clusters/cluster-b/undrain"),
+    () => register("b", {}, { cluster_id: "third" }),
+    () => post("/api/clusters/cluster-b/maintenance", { starts_at, ends_at }),
+    () => post("/api/clusters/third/drain"),
+  ];
+  expect(await askEveryWay(steps)).toEqual(everywhere("b"));
+});
+
+test("ROUTE-64: the refusal and the list of sites say why a healthy stopped version does not help", async () => {
+  await askEveryWay([isStopped, fails("b")], []);
+  expect(await read("/api/route?service=web")).toMatchObject({
+    detail: expect.stringContaining("a version that a canary has stopped"),
+    explain: { candidates: [{ filtered_by: "stopped" }, { filtered_by: "health" }] },
+  });
+  expect(await read("/api/sites")).toMatchObject({ services: [{ state: "down" }] });
+  expect(JSON.stringify(await read("/api/canaries"))).toContain("Clients get errors");
 });
 
 test.each([
@@ -311,7 +351,7 @@ test("a watch of a region's checks returns when its backup must replace a primar
 });
 
 test.each([
-  ["a stop", isStopped, 200],
+  ["a stop", isStopped, 503],
   ["a drain", () => post("/api/clusters/a@edge-us-east/drain"), 503],
 ])("a load balancer's check of one Consul instance follows %s", async (_, decide, alone) => {
   const check = async () => (await send("/v1/agent/health/service/id/a")).status;

@@ -10,7 +10,6 @@ import {
   askedOf,
   choicesOf,
   ELIGIBLE,
-  isStopped,
   MAX_LIMIT,
   onItsSide,
   type Position,
@@ -20,6 +19,9 @@ import {
   RoutingTables,
   rowOf,
   tierOf,
+  type WithheldBy,
+  wholeSide,
+  withheldBy,
 } from "../../hub-core/catalog/routing/index.ts";
 import { arcKm, unitVector } from "../../hub-core/catalog/view/great-circle.ts";
 import { clustersServing } from "../../hub-core/catalog/view/service-health.ts";
@@ -125,16 +127,17 @@ export class SiteCatalog {
     return this.best(service, asker, [...exclude, ...named.map(({ cluster_id }) => cluster_id)], now);
   }
 
-  /** The router's last resorts on all sides of a split, by priority and distance. A stopped version comes last. */
+  /** The router's last resorts on all sides of a split, by priority and distance. */
   lastResorts(service: Service, asker: SiteAsker, exclude: readonly ClusterId[], now: Millis): Target[] {
     const hasOptedOut = service.rules.last_resorts === false && asker.active === undefined;
-    const asked = { lastResorts: hasOptedOut ? undefined : "open", side: null, limit: MAX_LIMIT } as const;
+    const arms = armsOf(this.snapshot.splits, service.namespace, service.rules.name);
+    const side = arms ? wholeSide(arms) : null;
+    const asked = { lastResorts: hasOptedOut ? undefined : "open", side, limit: MAX_LIMIT } as const;
     const named = this.#choices(service, asker, exclude, now, asked).map(({ cluster_id }) => cluster_id);
     const km = ({ record }: ClusterView): number => arcKm(unitVector(asker.position), unitVector(record.coordinates));
-    const stopped = ({ record }: ClusterView): number => Number(this.isStopped(service, record.clusterId));
     return this.#clustersOf(service)
       .filter(({ record }) => named.includes(record.clusterId))
-      .sort((a, b) => stopped(a) - stopped(b) || tierOf(a) - tierOf(b) || km(a) - km(b))
+      .sort((a, b) => tierOf(a) - tierOf(b) || km(a) - km(b))
       .flatMap((cluster) => targetsOf(cluster, this.#reach).slice(0, 1))
       .slice(0, CANDIDATES);
   }
@@ -171,10 +174,8 @@ export class SiteCatalog {
     return this.#clustersOf(service).flatMap((cluster) => targetsOf(cluster, this.#reach, cluster.record.endpoints));
   }
 
-  /** True if a canary has stopped the cluster's version. */
-  isStopped({ rules }: Service, id: ClusterId): boolean {
-    const cluster = this.#copy.mirror.cluster(id);
-    return cluster !== undefined && isStopped(this.snapshot.splits, cluster, rules.name);
+  withheldBy({ namespace, rules }: Service, id: ClusterId): WithheldBy | null {
+    return withheldBy(this.#copy.mirror, this.snapshot.splits, { namespace, service: rules.name }, id);
   }
 
   /** The endpoint that the value of the service's affinity cookie names. */

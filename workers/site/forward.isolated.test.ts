@@ -408,7 +408,7 @@ describe("affinity", () => {
     expect(world.received.request.headers.has("cookie")).toBe(false);
   });
 
-  test("CANARY-7: a visitor leaves a version that is stopped, unless no other is left, but not one without a share", async () => {
+  test("CANARY-7: a visitor leaves a version that is stopped, even if the other is down, but not one whose canary runs", async () => {
     const { world, session } = await signedIn();
     const withCanary = async (canary: "running" | "stopped"): Promise<string> => {
       world.region.splits = { "default/web": [{ version: "2", tags: [], share: 0, canary }] };
@@ -418,7 +418,19 @@ describe("affinity", () => {
     world.put("a", { at: FAR, service: { version: "2.0.0" } });
     expect([await withCanary("running"), await withCanary("stopped")]).toEqual(["a", "b"]);
     world.put("b", CRITICAL);
-    expect(await withCanary("stopped")).toBe("a");
+    expect(await withCanary("stopped")).toBe("b");
+  });
+
+  test("ROUTE-64: a visitor leaves a version with a share of 0, but not one that the split leaves out", async () => {
+    const { world, session } = await signedIn();
+    const withArm = async (version: string, share: number): Promise<string> => {
+      world.region.splits = { web: [{ version, tags: [], share }] };
+      await world.update();
+      return world.read("/", session);
+    };
+    world.put("a", { at: FAR, service: { version: "2.0.0" } });
+    world.put("b", { service: { version: "1.0.0" } });
+    expect([await withArm("1", 1), await withArm("2", 0)]).toEqual(["a", "b"]);
   });
 
   test("a browser's first requests get one cluster, and different browsers get different ones", async () => {

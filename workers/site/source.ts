@@ -1,6 +1,7 @@
 /** Answers a visit's questions from the follower's catalog, and passes its reports to the follower. */
 
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
+import type { WithheldBy } from "../../hub-core/catalog/routing/index.ts";
 import type { Sample } from "../../hub-core/services/traffic/samples.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import type { AttemptEnd, Outcome } from "../../lib/proxy/failover.ts";
@@ -77,8 +78,8 @@ export class SiteSource implements VisitSource, HealthSource {
     return this.#catalog.standing(this.#service, cluster, Date.now());
   }
 
-  isStopped(cluster: ClusterId): boolean {
-    return this.#catalog.isStopped(this.#service, cluster);
+  withheldBy(cluster: ClusterId): WithheldBy | null {
+    return this.#catalog.withheldBy(this.#service, cluster);
   }
 
   hasCanary(): boolean {

@@ -125,7 +125,9 @@ export function rankedEndpoints(
   if (name.zone === "consul" && !name.isNearestOnly && region === null) {
     const canUse = (row: number): boolean => verdicts.byTraits[table.traitsOf[row] as number] === ELIGIBLE;
     const arms = armsOf(splits, table.name.namespace, service) ?? [];
-    const obstacles = findObstacles(table.candidates, { arms, active, now, canUse, areSelective: tags.length > 0 });
+    const fits = (row: number): boolean => tags.every((tag) => table.candidates[row]?.offered.tags.includes(tag));
+    const clients = { arms, active, now, canUse, fits, areSelective: tags.length > 0 };
+    const obstacles = findObstacles(table.candidates, clients);
     const serving = table.candidates.filter((_, row) => obstacles[row] === null);
     region = chooseRegion(serving, home, asked.position);
   }

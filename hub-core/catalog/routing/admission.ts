@@ -19,6 +19,8 @@ export const RULES = [
   "namespace",
   ...LABEL_NAMES,
   "tunnel",
+  "stopped",
+  "no_share",
   "split",
   "standby",
   "health",
@@ -45,13 +47,17 @@ interface Asker {
   readonly active: ClusterId | null | undefined;
   /** Null if the asker will ask again for more clusters, so that an ejected one is not yet needed. */
   readonly canUse: ((row: number) => boolean) | null;
+  /** A withheld cluster replaces none that is in a window. The caller removes it. */
+  readonly isWithheld?: (row: number) => boolean;
 }
 
 /** Returns a verdict for each row. Usually that is the service's own `stateRule`, which the caller must not change. */
-export function admit(service: Service, { active, canUse }: Asker, now: Millis): Uint8Array {
+export function admit(service: Service, { active, canUse, isWithheld }: Asker, now: Millis): Uint8Array {
   const { candidates, stateRule: stored } = service;
   const decide = (states: Uint8Array): Uint8Array =>
-    active === undefined ? applyWindows(states, service, now) : keepOnlyActive(states, candidates, active, now);
+    active === undefined
+      ? applyWindows(states, service, now, isWithheld)
+      : keepOnlyActive(states, candidates, active, now);
   const states = decide(stored);
   if (!canUse || states.some((rule, row) => rule === ELIGIBLE && canUse(row))) return states;
   // An ejection means that a peer does better, which does not help an asker who cannot use that peer.
@@ -92,9 +98,16 @@ export function verdict(rule: RuleName): Verdict {
 }
 
 /** Closes the clusters in a window, except as the last resorts of a service that has no other cluster (ROUTE-9). */
-function applyWindows(given: Uint8Array, { candidates, windowed }: Service, now: Millis): Uint8Array {
+function applyWindows(
+  given: Uint8Array,
+  { candidates, windowed }: Service,
+  now: Millis,
+  isWithheld: Asker["isWithheld"],
+): Uint8Array {
   if (windowed.length === 0) return given;
-  const others = candidates.filter((each) => !isWindowOpen(each.cluster.record, now) && lastingRule(each) === ELIGIBLE);
+  const others = candidates.filter(
+    (each, row) => !isWithheld?.(row) && !isWindowOpen(each.cluster.record, now) && lastingRule(each) === ELIGIBLE,
+  );
   // A cluster that no hub checks may have died with its region, so it does not replace one that is known to work.
   const hasChecked = others.some(({ cluster }) => cluster.vouched);
   const states = given.slice();

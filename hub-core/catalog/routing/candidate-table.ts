@@ -254,3 +254,7 @@ function interned(indexOf: Map<string, number>, key: string, add: () => number):
   indexOf.set(key, index);
   return index;
 }
+
+export function listCandidates(catalog: Pick<ClusterSource, "clustersOffering">, name: TableName): Candidate[] {
+  return [...catalog.clustersOffering(name.service)].flatMap((cluster) => candidateOf(cluster, name) ?? []);
+}

@@ -3,13 +3,10 @@ import type { Millis } from "../../base/types.ts";
 import { decide } from "./decide.ts";
 import type { RouteQuestion } from "./question.ts";
 import type { Basis, RoutingTables } from "./routing-tables.ts";
-import { fallbacksOf, notStopped } from "./splits.ts";
+import { fallbacksOf } from "./splits.ts";
 import { type RouteTarget, targetOf } from "./targets.ts";
 
-/**
- * Ignores the split instead of failing if the client's side has no eligible cluster. A stopped version comes last,
- * and is no `checked` last resort.
- */
+/** Ignores the shares of a split instead of failing if the client's side has no eligible cluster. */
 export function orOtherSide(
   tables: RoutingTables,
   asked: Basis | null,
@@ -17,12 +14,12 @@ export function orOtherSide(
   now: Millis,
 ): Basis | null {
   if (!question.side || asked?.ranking.levels.length !== 0) return asked;
+  let others: Basis | null = asked;
   for (const side of fallbacksOf(question.side.arms)) {
-    const others = tables.basis({ ...question, side }, now);
-    if (others && others.ranking.levels.length > 0) return others;
+    others = tables.basis({ ...question, side }, now);
+    if (others?.ranking.levels.length !== 0) break;
   }
-  const mayBeStopped = notStopped(question.side.arms) !== null;
-  return mayBeStopped && question.lastResorts === "checked" ? asked : tables.basis({ ...question, side: null }, now);
+  return others;
 }
 
 /** Returns the chosen cluster and its alternatives. `key` is the sticky key, or else a random text. */

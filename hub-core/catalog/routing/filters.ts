@@ -139,6 +139,11 @@ export function filtersKey(filters: Filters): string {
   return key;
 }
 
+/** The filters that a request names, without those that only say which addresses its sender can reach. */
+export function namedBy({ family: _, ...filters }: Filters): Filters {
+  return { ...filters, tunnels: true };
+}
+
 /** Returns the rule that refuses each combination of traits, or null. */
 export function applyFilters(traits: TraitColumns, filters: Filters): (RuleName | null)[] {
   const rules = new Array<RuleName | null>(traits.count).fill(null);

@@ -3,11 +3,11 @@
 export { NO_ACTIVE_CLUSTER, noActiveCluster } from "./active.ts";
 export { admit, ELIGIBLE, isFull, isWindowOpen } from "./admission.ts";
 export { type CallerReport, CallerVotes } from "./caller-votes.ts";
-export { type Candidate, rowOf } from "./candidate-table.ts";
+export { type Candidate, listCandidates, rowOf } from "./candidate-table.ts";
 export { choicesOf } from "./choices.ts";
 export { EVIDENCE_KINDS, EVIDENCE_MS, MAX_PATHS } from "./evidence.ts";
 export { applyFilters, readTraits } from "./filters.ts";
-export { findObstacles, listCandidates, type Obstacle } from "./first-choices.ts";
+export { findObstacles, type Obstacle } from "./first-choices.ts";
 export { failsOnlyChecks } from "./last-resorts.ts";
 export { vantageKey } from "./latency-column.ts";
 export { REPORT_FRESH_MS } from "./latency-model.ts";
@@ -42,10 +42,11 @@ export {
   holdOf,
   isOn,
   isReplaced,
-  isStopped,
   onItsSide,
   partOf,
   sidesOf,
   splitKey,
+  wholeSide,
 } from "./splits.ts";
 export { endpointDraw, type RouteTarget } from "./targets.ts";
+export { type WithheldBy, withheldBy, withheldIn } from "./withheld.ts";

@@ -7,6 +7,8 @@ import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import { ELIGIBLE, isFull, isInAbsoluteWindow, isWindowOpen } from "./admission.ts";
 import type { Candidate, CandidateTable } from "./candidate-table.ts";
 import { routingOf } from "./score.ts";
+import type { Side } from "./splits.ts";
+import { causeOf } from "./withheld.ts";
 
 /**
  * - `checked`: only a hub's check or probe speaks against the cluster. An operator may fail a heartbeat on purpose.
@@ -17,11 +19,12 @@ export type LastResorts = "checked" | "open";
 interface Asker {
   readonly lastResorts?: LastResorts | undefined;
   readonly active?: ClusterId | null;
+  readonly side?: Side | null;
 }
 
 /** Returns the verdicts of `admit`, with the last resorts as eligible. */
 export function withLastResorts(admitted: Uint8Array, table: CandidateTable, asker: Asker, now: Millis): Uint8Array {
-  const { lastResorts, active } = asker;
+  const { lastResorts, active, side } = asker;
   const mayTry = (candidate: Candidate): boolean => {
     const { cluster, offered } = candidate;
     const { record } = cluster;
@@ -31,7 +34,9 @@ export function withLastResorts(admitted: Uint8Array, table: CandidateTable, ask
     // The window counts instead of the state, because no hub may be there to report its start or its end.
     if (record.draining || record.state === "draining" || isWindowOpen(record, now)) return false;
     if (hasOptedOut(candidate) && (record.state === "critical" || !offered.healthy)) return false;
-    return isOpen ? offered.capacity !== 0 : failsOnlyChecks(record) && offered.healthy && !isFull(candidate);
+    if (isOpen) return offered.capacity !== 0;
+    if (side && causeOf(side.arms, offered) === "stopped") return false;
+    return failsOnlyChecks(record) && offered.healthy && !isFull(candidate);
   };
   return admitted.map((rule, row) => (mayTry(table.candidates[row] as Candidate) ? ELIGIBLE : rule));
 }

@@ -16,6 +16,7 @@ import {
   unreachable,
 } from "../../base/types.ts";
 import type { ActiveAnswer } from "./active.ts";
+import { verdict } from "./admission.ts";
 import { AnswerTables } from "./answer-tables.ts";
 import { type CandidateTable, rowOf } from "./candidate-table.ts";
 import { orOtherSide } from "./choices.ts";
@@ -30,6 +31,7 @@ import type { LatencyReport } from "./latency-report.ts";
 import { type Overview, overviewOf } from "./overview.ts";
 import { answerPaths, answerTopology, type PathsAnswer } from "./paths.ts";
 import { askedOf, type Position, type PositionSource, type RouteQuestion, type RoutingRequest } from "./question.ts";
+import { reasonWords } from "./reason-words.ts";
 import type { Basis } from "./routing-tables.ts";
 import { removedBy } from "./rules.ts";
 import { idAt, type Selection, selectionOf } from "./selection.ts";
@@ -205,7 +207,7 @@ export class Router {
       });
     }
     if (!decision) {
-      const detail = noneEligible(basis.table);
+      const detail = noneEligible(basis);
       const extra = {
         decision_id: decisionId,
         catalog_version: catalog.version,
@@ -323,9 +325,16 @@ export class Router {
   }
 }
 
-function noneEligible({ size, name: { namespace, service } }: CandidateTable): string {
+function noneEligible({ table, verdicts }: Basis): string {
+  const {
+    size,
+    name: { namespace, service },
+  } = table;
   if (size === 0) return `no cluster offers ${service} in the namespace ${namespace}`;
-  return `${size === 1 ? "1 cluster offers" : `${size} clusters offer`} ${service}, but none is eligible`;
+  const fact = `${size === 1 ? "1 cluster offers" : `${size} clusters offer`} ${service}, but none is eligible`;
+  // An operator who sees a healthy cluster must learn why it does not help.
+  const causes = (["stopped", "no_share"] as const).filter((rule) => verdicts.byTraits.includes(verdict(rule)));
+  return causes.length === 0 ? fact : `${fact}. A cluster that ${causes.map(reasonWords).join(" or ")} is no backup`;
 }
 
 function hex(value: number): string {

@@ -44,6 +44,8 @@ describe("rules remove", () => {
       "namespace",
       "jurisdiction",
       "tunnel",
+      "stopped",
+      "no_share",
       "split",
       "standby",
       "health",

@@ -6,10 +6,11 @@
 import type { Millis } from "../../base/types.ts";
 import { admit, ELIGIBLE, RULES, type RuleName, type Verdict, verdict } from "./admission.ts";
 import { type CandidateTable, rowOf } from "./candidate-table.ts";
-import { applyFilters, type Filters, filtersKey, releaseAt } from "./filters.ts";
+import { applyFilters, type Filters, filtersKey, namedBy, releaseAt } from "./filters.ts";
 import { withLastResorts } from "./last-resorts.ts";
 import type { RouteQuestion } from "./question.ts";
-import { isOn, isOnTrial, type Side, sidesOf } from "./splits.ts";
+import { isOn, isOnTrial, isWhole, type Side, sidesOf } from "./splits.ts";
+import { findWithheld, ruleOf, type WithheldBy } from "./withheld.ts";
 
 export type Constraints = Filters &
   Pick<RouteQuestion, "namespace" | "exclude" | "failed" | "side" | "active" | "lastResorts">;
@@ -35,14 +36,19 @@ export function evaluateRules(table: CandidateTable, constraints: Constraints, n
   const { side, active, exclude } = constraints;
   const next = boundaries.findIndex((at) => at > now);
   const last = next < 0 ? boundaries.length - 1 : next - 1;
+  // Only the hubs choose the cluster of a `single_active` service.
+  const withheld = side && active === undefined ? withheldFrom(constraints, side, traits) : [];
   const byTraits = Uint8Array.from(applyFilters(traits, constraints), (rule, i) => {
     if (rule) return verdict(rule);
+    if (withheld[i]) return verdict(ruleOf(withheld[i]));
     return side && !isOn(side, releaseAt(traits, i)) ? SPLIT : ELIGIBLE;
   });
   const excluded = new Set(exclude.flatMap((id) => rowOf(table, id) ?? []));
   const canUse = (row: number): boolean => byTraits[traitsOf[row] as number] === ELIGIBLE && !excluded.has(row);
-  // The router asks again without the side of a split, so another side comes before an ejected cluster.
-  const usual = admit(table, { active, canUse: side || table.strained.size === 0 ? null : canUse }, now);
+  // The router asks again for the whole split, so another side comes before an ejected cluster.
+  const isLast = table.strained.size > 0 && (!side || isWhole(side));
+  const isWithheld = (row: number): boolean => !!withheld[traitsOf[row] as number];
+  const usual = admit(table, { active, canUse: isLast ? canUse : null, isWithheld }, now);
   const admitted = constraints.lastResorts ? withLastResorts(usual, table, constraints, now) : usual;
   const byState = excluded.size === 0 ? admitted : admitted.slice();
   for (const row of excluded) byState[row] ||= verdict("excluded");
@@ -54,6 +60,12 @@ export function evaluateRules(table: CandidateTable, constraints: Constraints, n
     validFrom: boundaries[last] ?? -Infinity,
     validUntil: next < 0 ? Infinity : (boundaries[next] as Millis),
   };
+}
+
+function withheldFrom(filters: Filters, { arms }: Side, traits: CandidateTable["traits"]): (WithheldBy | null)[] {
+  const refused = applyFilters(traits, namedBy(filters));
+  const releases = refused.map((_, i) => releaseAt(traits, i));
+  return findWithheld(arms, releases, (i) => refused[i] === null);
 }
 
 /** Admits only the other sides of a split that may take excess clients. */

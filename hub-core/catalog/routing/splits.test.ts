@@ -83,7 +83,7 @@ test("ROUTE-63: weights of several versions divide the clients between them", ()
   expect(on("new").length / CLIENTS.length).toBeCloseTo(0.3, 1);
 });
 
-test("ROUTE-64: a version with a share of 0 gets the clients of a failed side only as a last resort", () => {
+test("ROUTE-64: a version with a share of 0 gets no clients while another version is registered", () => {
   const arms = [
     { version: "2.x", tags: [], share: 0 },
     { version: "3.x", tags: [], share: 0.5 },
@@ -93,7 +93,9 @@ test("ROUTE-64: a version with a share of 0 gets the clients of a failed side on
   put("newest", "3.0.0", { state: "critical" });
   expect(chosen()).toEqual(new Set(["old"]));
   put("old", "1.9.0", { state: "critical" });
-  expect(chosen()).toEqual(new Set(["new"]));
+  for (const more of [{}, { version: "*" }, { part: null }, { exclude: ["old", "newest"] }])
+    expect(() => ask("client", more)).toThrow("none is eligible. A cluster that has a share of 0");
+  expect(ask("client", { version: "2.x" }).chosen.cluster_id).toBe("new");
 });
 
 test("ROUTE-64: a version with a share comes before the rest of a range that has none", () => {
@@ -108,7 +110,7 @@ test("ROUTE-64: a version with a share comes before the rest of a range that has
   expect(new Set(chosen)).toEqual(new Set(["newest"]));
 });
 
-test("ROUTE-64: if the shares add up to 1, an unlisted version comes after all versions with a share", () => {
+test("ROUTE-64: if the shares add up to 1, an unlisted version gets no clients", () => {
   const arms = [0, 0.7, 0.2, 0.1].map((share, i) => ({ version: `${i + 2}.x`, tags: [], share }));
   for (const api of [arms, arms.slice(1)]) {
     const { ask, put } = world({ api });
@@ -121,6 +123,8 @@ test("ROUTE-64: if the shares add up to 1, an unlisted version comes after all v
     expect(answers()[0]?.split).toEqual({ version: "3.x", share: 0.7, kept: false });
     put("four", "4.0.0", { state: "critical" });
     put("five", "5.0.0", { state: "critical" });
-    expect(chosen()).toEqual(new Set(api === arms ? ["old"] : ["old", "new"]));
+    expect(chosen).toThrow("none is eligible");
+    const asked = ask("client", { version: "<3", limit: 5 });
+    expect([asked.chosen, ...asked.alternatives]).toHaveLength(api === arms ? 1 : 2);
   }
 });

@@ -4,7 +4,6 @@
  */
 import type { Arm, Splits } from "../../base/config/hub-config.ts";
 import { hasVersion } from "../../base/input/version-range.ts";
-import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import { hash32 } from "../../base/random.ts";
 import { DEFAULT_NAMESPACE } from "../../base/types.ts";
 import type { OfferedService } from "../../base/wire/catalog.ts";
@@ -19,8 +18,11 @@ export interface Side {
   readonly arm: number | null;
 }
 
-/** As a side's `arm`, this joins all sides that have clients. Only a fallback uses it. */
-const ALL_USED = -2;
+/** The traits by which a split divides its clusters. */
+export type Release = Pick<OfferedService, "version" | "tags">;
+
+/** As a side's `arm`, this joins all sides. */
+const WHOLE = -2;
 /** As a side's `arm`, this joins all versions that no rollout has stopped or replaced. */
 const UNHELD = -3;
 const PARTS = 10_000;
@@ -53,16 +55,14 @@ export function hasRunningSplit(splits: Splits): boolean {
 
 /**
  * Assigns the client to a part of the service's traffic split. A request for a version or tags gets no part, but it too
- * avoids the versions that a rollout has stopped or replaced.
+ * avoids the versions that are withheld, or that a rollout has replaced.
  */
 export function onItsSide(question: RouteQuestion, splits: Splits): RouteQuestion {
   const { namespace, service, version, tags, decisionId } = question;
   const arms = armsOf(splits, namespace ?? DEFAULT_NAMESPACE, service);
   if (!arms) return question;
-  if (version !== null || tags.length > 0)
-    return [undefined, ...arms].some((arm) => holdOf(arm, arms)) ? { ...question, side: unheldSide(arms) } : question;
-  const part = question.part ?? partOf(service, decisionId);
-  if (part === null) return question;
+  const part = version === null && tags.length === 0 ? (question.part ?? partOf(service, decisionId)) : null;
+  if (part === null) return { ...question, side: unheldSide(arms) };
   let upTo = 0;
   const arm = arms.findIndex(({ share }) => {
     upTo += share;
@@ -72,22 +72,35 @@ export function onItsSide(question: RouteQuestion, splits: Splits): RouteQuestio
 }
 
 /** True if a cluster's version and tags match the part of the traffic split that the client was assigned to. */
-export function isOn({ arms, arm }: Side, traits: Pick<OfferedService, "version" | "tags">): boolean {
-  const found = arms.findIndex(({ version, tags }) => {
-    if (version !== null && !hasVersion(version, traits.version)) return false;
-    return tags.every((tag) => traits.tags.includes(tag));
+export function isOn({ arms, arm }: Side, release: Release): boolean {
+  if (arm === WHOLE) return true;
+  const found = armOf(arms, release);
+  return arm === UNHELD ? !holdOf(arms[found], arms) : found === (arm ?? -1);
+}
+
+/** The index of the first arm that matches, or -1. */
+export function armOf(arms: readonly Arm[], release: Release): number {
+  return arms.findIndex(({ version, tags }) => {
+    if (version !== null && !hasVersion(version, release.version)) return false;
+    return tags.every((tag) => release.tags.includes(tag));
   });
-  if (arm === UNHELD) return !holdOf(arms[found], arms);
-  return arm === ALL_USED ? sidesOf(arms).some(({ side }) => found === (side.arm ?? -1)) : found === (arm ?? -1);
+}
+
+export function wholeSide(arms: readonly Arm[]): Side {
+  return { arms, arm: WHOLE };
+}
+
+export function isWhole({ arm }: Side): boolean {
+  return arm === WHOLE;
 }
 
 export function unheldSide(arms: readonly Arm[]): Side {
   return { arms, arm: UNHELD };
 }
 
-/** False if a request has a side only in order to avoid the stopped and replaced versions. */
+/** False if a request has a side only in order to avoid the withheld and replaced versions. */
 export function hasShare({ arm }: Side): boolean {
-  return arm !== UNHELD;
+  return arm !== UNHELD && arm !== WHOLE;
 }
 
 /** The decision of a rollout that keeps clients from the clusters of `arm`, or from those of no arm. */
@@ -105,6 +118,10 @@ export function sidesOf(arms: readonly Arm[]): { readonly side: Side; readonly s
   return [...sides, rest].filter(({ share }) => share >= LEAST_SHARE);
 }
 
+export function hasUnusedSide(splits: Splits): boolean {
+  return Object.values(splits).some((arms) => sidesOf(arms).length <= arms.length);
+}
+
 /** True for the side of a running rollout. Its share limits the harm that it can do, so it takes no excess. */
 export function isOnTrial({ arms, arm }: Side): boolean {
   return arms[arm ?? -1]?.canary === "running";
@@ -115,27 +132,9 @@ export function isReplaced({ canary, share }: Arm): boolean {
   return canary === "promoted" && share === 0;
 }
 
-/**
- * The sides to try if a client's own has no eligible cluster. A hotfix comes before the version that was replaced. In a
- * configured split, the sides with clients come first, then the unlisted clusters, and the arms with a share of 0 last.
- */
+/** The sides to try if a client's own has no eligible cluster. A hotfix comes before the version that was replaced. */
 export function fallbacksOf(arms: readonly Arm[]): Side[] {
-  if (arms.every(({ canary }) => canary === undefined)) return [ALL_USED, null].map((arm) => ({ arms, arm }));
-  const others = notStopped(arms);
-  return [...(arms.some(isReplaced) ? [{ arms, arm: null }] : []), ...(others ? [others] : [])];
-}
-
-/** The side of all clusters that no rollout has stopped, or null if none has. */
-export function notStopped(arms: readonly Arm[]): Side | null {
-  const stopped = arms.filter(({ canary }) => canary === "stopped");
-  return stopped.length > 0 ? { arms: stopped, arm: null } : null;
-}
-
-/** True if a rollout has stopped the version with which the cluster offers the service. */
-export function isStopped(splits: Splits, { record }: ClusterView, service: string): boolean {
-  const side = notStopped(armsOf(splits, record.namespace, service) ?? []);
-  const offered = side && record.services.find(({ name }) => name === service);
-  return offered ? !isOn(side, offered) : false;
+  return [...(arms.some(isReplaced) ? [{ arms, arm: null }] : []), wholeSide(arms)];
 }
 
 /** The client's part of a traffic split, as it appears in a route response. */

@@ -120,7 +120,13 @@ function isLastResort(servers: readonly Server[]): boolean {
 function exceptionOf(run: Run, compared: Compared, servers: readonly Server[]): string | null {
   const serving = servers.filter(({ serves }) => serves);
   if (run.state === "stopped" && isLastResort(servers))
-    return `${summaryOf(run, compared, null)} A stopped version gets the clients anyway, because no other can serve them.`;
+    return `${summaryOf(run, compared, null)} A stopped version gets the clients anyway, because no cluster has another version.`;
+  if (
+    run.state === "stopped" &&
+    serving.length === 0 &&
+    servers.some(({ isWithheld, isHealthy }) => isWithheld && isHealthy)
+  )
+    return `${summaryOf(run, compared, null)} Clients get errors, because no cluster of another version can serve them.`;
   const back = [...run.barred, ...run.replaced].filter((lost) => serving.some(({ version }) => version === lost));
   if (run.state === "cleared" && back.length > 0)
     return `${summaryOf(run, compared, null)} So do those of version ${back.join(" and ")}.`;

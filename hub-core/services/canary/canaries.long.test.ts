@@ -229,13 +229,13 @@ test("CANARY-6: a deployment that takes longer than a step does not shorten the 
   expect(lab.status()?.percent).toBe(50);
 });
 
-test("CANARY-7: a stopped version stays without clients during the next canary, except as the last resort", () => {
+test("CANARY-7: a stopped version stays without clients during the next canary, even if the other is excluded", () => {
   const lab = new Lab();
   lab.start();
   lab.stop("west");
   expect(answerOf(lab.start("9f3c2ab")).barred_versions).toEqual(["2"]);
   expect(lab.routed()).toBe("20 web-1");
-  expect(lab.routed("west", ["web-1"])).toBe("20 web-2");
+  expect(() => lab.routed("west", ["web-1"])).toThrow("a canary has stopped");
   lab.register("9f3c2ab", "web-3");
   expect(lab.routed()).toBe("18 web-1, 2 web-3");
 });
@@ -442,5 +442,7 @@ test("CANARY-11: a stop that misses a release is recorded, and names the version
   expect(answerOf(lab.stop("west", "2.5.0-9f3c2ab")).stop_effect).toBe("no_clients");
   expect(lab.routed()).not.toMatch(/new|2\.5\.1/);
   for (const clusterId of ["web-1", "web-2"]) lab.api.ask("west", { kind: "cluster-drain", clusterId });
+  expect(lab.status()).toMatchObject({ stop_effect: "no_clients", summary: expect.stringContaining("get errors") });
+  for (const clusterId of ["web-1", "web-2"]) lab.api.ask("west", { kind: "cluster-remove", clusterId });
   expect(lab.status()?.stop_effect).toBe("last_resort");
 });

@@ -7,7 +7,7 @@ import type { DurationMs, Millis } from "../../base/types.ts";
 import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { MadeDecision } from "../../catalog/replay/index.ts";
-import { onItsSide } from "../../catalog/routing/index.ts";
+import { onItsSide, withheldIn } from "../../catalog/routing/index.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { Host, States } from "../../hub/feature.ts";
 import { readmissionText } from "../active/text.ts";
@@ -120,11 +120,14 @@ function withRemaining(
   const hasErrors = lasting.some(
     (fault) => fault.kind === "errors" && fault.clusterId && fault.namespace === namespace && fault.name === name,
   );
+  const withheld = withheldIn(serving.catalog, serving.splits, { namespace, service: name });
   const remains = (cluster: ClusterView): boolean =>
     serversOf({ ...serving, catalog: { clustersOffering: () => [cluster] } }, namespace, name)
       .filter(({ isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isSick(cluster, name, serving.sick))
       .some(({ id, hold }) =>
-        hold === "standby" ? isAutomatic && !hasErrors && !former.includes(id) : hold !== "stopped",
+        hold === "standby"
+          ? isAutomatic && !hasErrors && !former.includes(id)
+          : hold !== "stopped" && !withheld.has(id),
       );
   // Judging every cluster of every service would stop a hub with a full catalog for a second.
   let remaining: string[] = [];

@@ -81,7 +81,8 @@ export function isUnexplained(
     return true;
   if (clusterId !== null) {
     const cluster = catalog.cluster(clusterId);
-    if (servers.some(({ id, hold, serves }) => id === clusterId && hold !== null && !serves)) return false;
+    if (servers.some(({ id, hold, isWithheld, serves }) => id === clusterId && (hold || isWithheld) && !serves))
+      return false;
     if (!cluster) return serving.lacksRecords;
     const isAvoided = !hurtsCallers || servers.some((each) => each.id === clusterId && each.isEjected);
     return isHealthy(cluster, service) && !(isAvoided && isEjected(cluster, service, serving.sick));

@@ -445,8 +445,8 @@ export class PassiveHealth {
     const endpoints: Endpoints = new Map();
     const rules = this.#o.rulesOf(name);
     if (rules?.passive_health === false) return endpoints;
-    for (const { id, cluster, isHealthy, hold, canary } of this.#o.serversOf(name)) {
-      if (canary === "running" || hold === "standby" || hold === "stopped") continue;
+    for (const { id, cluster, isHealthy, isWithheld, hold, canary } of this.#o.serversOf(name)) {
+      if (canary === "running" || isWithheld || hold === "standby" || hold === "stopped") continue;
       const usable = isHealthy ? usableEndpoints(cluster.record) : [];
       for (const { url } of cluster.record.endpoints) {
         const isInUse = usable.some((each) => each.url === url);

@@ -30,7 +30,8 @@ export function isSick({ record }: ClusterView, service: string, sick: readonly 
 /** Whether every cluster that may get the service's visitors fails its checks or is sick. */
 export function isHelpless(servers: readonly Server[], service: string, sick: readonly SickEndpoint[]): boolean {
   return servers.every(
-    ({ cluster, isHealthy, hold }) => !isHealthy || hold === "standby" || isSick(cluster, service, sick),
+    ({ cluster, isHealthy, isWithheld, hold }) =>
+      !isHealthy || isWithheld || hold === "standby" || isSick(cluster, service, sick),
   );
 }
 

@@ -25,7 +25,9 @@ export interface Server {
   readonly isEjected: boolean;
   /** True if it is the first choice of some clients. */
   readonly serves: boolean;
-  /** The decision that keeps clients away. A stopped or replaced version still serves if nothing else can. */
+  /** True if its version gets no clients, even while all other clusters are down. */
+  readonly isWithheld: boolean;
+  /** The decision that keeps clients away. A replaced version serves if nothing else can, and a stopped one if no other exists. */
   readonly hold: "standby" | "stopped" | "replaced" | null;
   /** The state of the canary that sends clients to its version. */
   readonly canary: "running" | "promoted" | null;
@@ -52,6 +54,7 @@ export function serversOf(state: ServingState, namespace: string, service: strin
       isHealthy: isHealthy(cluster, service),
       isEjected: standingOf(cluster.record, offered) === "ejected",
       serves: obstacles[row] === null,
+      isWithheld: obstacles[row] === "stopped" || obstacles[row] === "no_share",
       hold: active !== undefined && id !== active ? "standby" : holdOf(arm, arms),
       canary: arm?.canary && arm.canary !== "stopped" && !isReplaced(arm) ? arm.canary : null,
     };
@@ -62,7 +65,7 @@ export function isServed(servers: readonly Server[]): boolean {
   return servers.some(({ serves }) => serves);
 }
 
-/** The clusters from which a canary or an ejection keeps clients away. */
+/** The clusters from which a canary, a split or an ejection keeps clients away. */
 export function withheldOf(
   catalog: ServingState["catalog"],
   splits: Splits,
@@ -70,5 +73,5 @@ export function withheldOf(
   service: string,
 ): ClusterId[] {
   const servers = serversOf({ catalog, splits, activeOf: () => undefined }, namespace, service);
-  return servers.flatMap(({ id, hold, isEjected }) => (hold || isEjected ? [id] : []));
+  return servers.flatMap(({ id, hold, isWithheld, isEjected }) => (hold || isWithheld || isEjected ? [id] : []));
 }

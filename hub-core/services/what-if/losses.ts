@@ -102,9 +102,8 @@ export class Losses {
       (one) => one.isHealthy && one.cluster.vouched,
     );
     const healthy = ready.map(({ cluster }) => cluster);
-    // The router would fall back to a stopped version, but that version is known to be bad.
     const serving = ready
-      .filter(({ id, hold }) => hold !== "stopped" && !former.includes(id))
+      .filter(({ id, hold, isWithheld }) => hold !== "stopped" && !isWithheld && !former.includes(id))
       .map(({ cluster }) => cluster);
     const regions = Map.groupBy(serving, ({ record }) => record.region);
     const spare = regions.size > 1 ? 2 : Number(serving.length > 1);

@@ -126,7 +126,7 @@ test("WHATIF-2: a split moves its share, also a small one, and one that matches 
 test("WHATIF-3: a change that leaves only a stopped version causes a warning", () => {
   const clusters = [at("london", { version: "1.0.0" }), at("tokyo", { version: "2.0.0" })];
   const present = presentOf(clusters, { "default/web": [{ version: "2.0.0", tags: [], share: 0, canary: "stopped" }] });
-  expect(preview(present, { drain: ["web-london"] }).warnings).toMatchObject([{ code: "stopped_version" }]);
+  expect(preview(present, { drain: ["web-london"] }).warnings).toMatchObject([{ code: "no_cluster_left" }]);
   expect(preview(present, { drain: ["web-tokyo"] }).warnings).toEqual([]);
 });
 

@@ -8,6 +8,7 @@ import { isPublicHost } from "../../base/network/public-host.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import { withheldIn } from "../../catalog/routing/index.ts";
 import type { Host, States } from "../../hub/feature.ts";
 import type { Declaration } from "../../services/declaration/declaration.ts";
 import { recordValue, typeOf } from "../../services/declaration/dns-values.ts";
@@ -429,9 +430,11 @@ export class Dns {
     if (!clusters) return nodesOf(kept, this.#entrances, { catalog: this.#catalog, self: this.#self }, report);
     // A canary may have stopped or replaced a version before the delivery was changed.
     const withheld = withheldOf(this.#catalog, this.#hub.canaries.splits, kept.namespace, kept.service);
-    return clusters.map((each) =>
-      withheld.includes(each.server) ? { ...each, priority: Number.POSITIVE_INFINITY } : each,
-    );
+    const barred = withheldIn(this.#catalog, this.#hub.canaries.splits, kept);
+    return clusters.map((each) => {
+      if (barred.has(each.server)) return { ...each, drain: "has a version that is withheld", isLastResort: false };
+      return withheld.includes(each.server) ? { ...each, priority: Number.POSITIVE_INFINITY } : each;
+    });
   }
 
   #stateOf(kept: KeptHost, observers: Observers, now: Millis): HostState {

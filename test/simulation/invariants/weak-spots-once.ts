@@ -1,6 +1,10 @@
 /** WHATIF-7 to WHATIF-9: a weak spot is announced only if the catalog shows it, and not again within an hour. */
+
+import type { Splits } from "../../../hub-core/base/config/hub-config.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import { isStopped } from "../../../hub-core/catalog/routing/index.ts";
+import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
+import { armsOf } from "../../../hub-core/catalog/routing/index.ts";
+import { causeOf } from "../../../hub-core/catalog/routing/withheld.ts";
 import { Violation } from "../failure.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
@@ -30,7 +34,7 @@ export function weakSpotsOnce(): Invariant {
         // Failed clusters count too, because their incident reports them.
         const inspected = world.inspect(hub);
         const places = [...(inspected?.catalog.clustersOffering(String(service)) ?? [])]
-          .filter((cluster) => !isStopped(inspected?.splits() ?? {}, cluster, String(service)))
+          .filter((cluster) => !isStopped(inspected?.splits() ?? {}, cluster.record, String(service)))
           .map(({ record }) => record)
           .filter((record) => record.namespace === namespace && !["draining", "maintenance"].includes(record.state))
           .map(({ region, clusterId }) => (loss === "region" ? region : clusterId));
@@ -53,4 +57,9 @@ function mustKnow(world: World, hub: SimHub, { by, at, epoch, sequence }: Announ
   if (by.storage.epoch !== epoch) return false;
   const hasRecord = hub === by || (world.inspect(hub)?.store.vector().get(by.id) ?? 0) >= sequence;
   return hasRecord || world.hubs.every(({ calmSince }) => calmSince < at);
+}
+
+function isStopped(splits: Splits, { namespace, services }: ClusterRecord, service: string): boolean {
+  const arms = armsOf(splits, namespace, service) ?? [];
+  return services.some((each) => each.name === service && causeOf(arms, each) === "stopped");
 }

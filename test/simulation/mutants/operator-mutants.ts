@@ -107,7 +107,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     name: "returns to the replaced version after a hotfix",
     file: "hub-core/catalog/routing/choices.ts",
     find: "fallbacksOf(question.side.arms)",
-    replace: "[]",
+    replace: "fallbacksOf(question.side.arms).slice(-1)",
     scenario: acting("canary,hotfix"),
     withinSeeds: 4,
   },

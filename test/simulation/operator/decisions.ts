@@ -114,7 +114,7 @@ export class Decisions {
     primary.epoch = epoch;
   }
 
-  /** A stopped or replaced version may serve a request that no other can. */
+  /** No visitor gets a stopped or replaced version while another is available. */
   judgeVisit(sender: string, { server, version }: Offer, offers: readonly Offer[], fetchedAt: Millis): void {
     const [drain, verdict] = [this.closed.get(server), this.closed.get(version)];
     const event = `${sender} sent a visitor to ${server}`;

@@ -21,6 +21,8 @@ const STANDBY = { id: "mpreg:standby", name: "Standby" };
 const WITHHELD = { id: "mpreg:withheld", name: "Withheld by routing" };
 /** The instance's own checks show the other obstacles. */
 const OUTPUTS: Partial<Record<Obstacle, string>> = {
+  stopped: "A canary has stopped its version",
+  no_share: "Its version or tags have a share of 0 in a traffic split",
   split: "A canary or a traffic split sends no clients to its version or tags",
   reserve: "It is a backup or a last resort, and others can serve",
   maintenance: "Its maintenance window has begun",
@@ -33,6 +35,8 @@ const RECHECK_MS: DurationMs = 2_000;
 interface Wishes {
   readonly areSelective?: boolean;
   readonly canUse?: (instance: Instance) => boolean;
+  /** Whether the query would list the instance if it were healthy. */
+  readonly fits?: (instance: Instance) => boolean;
 }
 
 /** Marks the instances of one read, and knows how long the marks hold if none of their clusters changes. */
@@ -81,7 +85,7 @@ export class Admissions {
     service: string,
     instances: readonly Instance[],
     held: Held | null,
-    { areSelective = false, canUse = () => true }: Wishes,
+    { areSelective = false, canUse = () => true, fits = () => true }: Wishes,
   ): [Instance, Instance][] {
     const [{ namespace }, lease, now] = [this.#call, this.#leases.get(service), Date.now()];
     const byCluster = Map.groupBy(instances, ({ cluster }) => cluster.cluster_id);
@@ -92,7 +96,11 @@ export class Admissions {
     const clients = { arms, active: lease === null ? null : lease?.cluster_id, now, areSelective };
     const isUsable = (row: number): boolean =>
       admitted[row]?.some((each) => !isCritical(each) && canUse(each)) === true;
-    const obstacles = findObstacles(candidates, { ...clients, canUse: isUsable });
+    const obstacles = findObstacles(candidates, {
+      ...clients,
+      canUse: isUsable,
+      fits: (row) => admitted[row]?.some(fits) === true,
+    });
     if (candidates.length > byCluster.size) {
       const overall = findObstacles(candidates, clients);
       const serving = [...rows.keys()].filter((_, row) => overall[row] === null);

@@ -80,9 +80,11 @@ function queryService(call: Call, service: string, rowsOf: (instance: Instance) 
   const canUse = /\b(Checks|CheckID|Status)\b/.test(call.query.get("filter")?.replace(/"[^"]*"/g, "") ?? "")
     ? (instance: Instance): boolean => rowsOf(instance).length > 0
     : (instance: Instance): boolean => rowsOf(instance).some(matches);
+  // `passing` leaves a failing instance without a row that the filter could test.
+  const fits = (instance: Instance): boolean => rowsOf(instance).length === 0 || canUse(instance);
   return blockingQuery(call, selection, async (mirror, { admissions }) => {
     const listed = idSchema.safeParse(service).success ? await listInstances(call, mirror, selection) : [];
-    const all = await admissions.mark(listed.filter(hasTags), { canUse, areSelective: tags.length > 0 });
+    const all = await admissions.mark(listed.filter(hasTags), { canUse, fits, areSelective: tags.length > 0 });
     const instances = withFailover(all, call, (instance) => isPassing(instance) && canUse(instance));
     const sorted = await sortNear(call, mirror, instances, ({ cluster }) => cluster.coordinates);
     return sorted.flatMap(rowsOf).filter(matches);

@@ -27,7 +27,7 @@ export interface Assessment {
 
 /**
  * `reported` is the cluster's latest number of requests in flight, because the published one can be minutes old (REG-99).
- * `withheld` names the clusters of a service whose version a rollout has stopped or replaced. They substitute only for
+ * `withheld` names the clusters of a service whose version a rollout or a split keeps from clients. They substitute only for
  * each other.
  */
 export function assessWindow(

@@ -1,7 +1,7 @@
 /** Gives a visit the hubs' findings from the edge's replica, and puts its samples into the next sync. */
 
 import type { ClusterId } from "../../../../hub-core/base/types.ts";
-import { armsOf, isStopped } from "../../../../hub-core/catalog/routing/index.ts";
+import { armsOf, type WithheldBy, withheldBy } from "../../../../hub-core/catalog/routing/index.ts";
 import { clustersServing } from "../../../../hub-core/catalog/view/service-health.ts";
 import type { RouteQuery } from "../../../../lib/http/route-query.ts";
 import type { Target } from "../../../../lib/proxy/candidates.ts";
@@ -96,10 +96,9 @@ export class EdgeHealth implements HealthSource {
     return standingAtEdge(this.#env, this.#request.trail, cluster, () => this.rankAtOnce([]));
   }
 
-  isStopped(id: ClusterId): boolean {
+  withheldBy(id: ClusterId): WithheldBy | null {
     const { held } = this.#env.sync;
-    const cluster = held?.mirror.cluster(id);
-    return held !== null && cluster !== undefined && isStopped(held.splits, cluster, this.#request.trail.service);
+    return held && withheldBy(held.mirror, held.splits, this.#request.trail, id, this.#request.destinations?.question);
   }
 
   hasCanary(): boolean {
