@@ -7,7 +7,7 @@ import { MAX_AUDITED } from "../../base/wire/audit-records.ts";
 import { EMPTY, HubWorld, storedAfter, TWO_REGIONS } from "../../hub/hub-world.test-helper.ts";
 import type { Request } from "../../hub/requests/requests.ts";
 import type { AuditFilter, AuditPage } from "./query.ts";
-import { RECORDS_PER_WINDOW } from "./ring.ts";
+import { NAMED_PER_WINDOW, RECORDS_PER_WINDOW } from "./ring.ts";
 
 const ada: Caller = { subject: "ada", role: "admin", tokenId: null, issuedAt: null, requestId: "r-1", trace: null };
 let world: HubWorld;
@@ -60,7 +60,7 @@ test("AUDIT-9: each administrative change is archived with its own target, and n
   for (const key of keys) expect([ask("r-east", remove(key)).ok, ask("r-east", remove(key)).ok]).toEqual([true, false]);
   ask("r-east", { kind: "cluster-remove", clusterId: "nobody" });
   expect(archived("r-east")).toEqual(keys.map((key) => `state.delete east:${key}`));
-  expect(page("g", { administrative: true }).entries).toHaveLength(RECORDS_PER_WINDOW);
+  expect(page("g", { administrative: true }).entries).toHaveLength(NAMED_PER_WINDOW + 1);
 });
 
 test("AUDIT-9: each key that an admin's transaction deletes is archived", () => {

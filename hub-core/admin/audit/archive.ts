@@ -24,6 +24,7 @@ const ORDINARY: ReadonlySet<string> = new Set([
 ]);
 /** Applications also do these routinely, for example to release a lock, but they do not need the role admin. */
 const ORDINARY_UNLESS_ADMIN: ReadonlySet<string> = new Set(["state.delete", "lease.revoke"]);
+export const DECISIONS = "decision";
 /** The target of a strong key begins with its group, and that of a proposal does not. */
 const DECISION = new RegExp(`^(global:)?${RESERVED}`);
 
@@ -32,7 +33,7 @@ const DECISION = new RegExp(`^(global:)?${RESERVED}`);
  * category. Decisions are a category of their own, because they share their actions with the writes of applications.
  */
 export function categoryOf({ action, target, role }: Pick<AuditRecord, "action" | "target" | "role">): string | null {
-  if (role === "admin" && DECISION.test(target)) return "decision";
+  if (role === "admin" && DECISION.test(target)) return DECISIONS;
   return ORDINARY.has(action) || (role !== "admin" && ORDINARY_UNLESS_ADMIN.has(action)) ? null : action;
 }
 

@@ -11,7 +11,7 @@ import type { AdminParts } from "../hub-parts.ts";
 import { categoryOf } from "./archive.ts";
 import { entryOf, newestFirst, pageOf, placeIn } from "./page.ts";
 import type { AuditFilter, AuditPage } from "./query.ts";
-import { overwrittenBefore } from "./ring.ts";
+import { namesNoTarget, overwrittenBefore } from "./ring.ts";
 import type { AuditTrail } from "./trail.ts";
 
 type ListingParts = Pick<AdminParts, "config" | "registry" | "self"> & { readonly audit: AuditTrail };
@@ -37,13 +37,17 @@ export function listAudited(hub: ListingParts, filter: AuditFilter, ctx: Context
     gaps.push({ hub_id: hubId, reason: "unreachable", before, action: null });
     if (hubId !== hub.self.hubId && (state === "unknown" || !isGone(state))) archives.push(hubId);
   }
-  const overwritten = Math.max(0, ...copies.map((copy) => copy.overwrittenBefore));
+  const mayHideTarget = (record: AuditRecord): boolean =>
+    namesNoTarget(record) && matches(record, { ...filter, target: undefined, administrative: false });
+  const unnamed = filter.target === undefined ? [] : copies.flatMap(({ ring }) => ring.filter(mayHideTarget));
+  const lost = [...copies.map((copy) => copy.overwrittenBefore), ...unnamed.map(({ until }) => until + 1)];
+  const incompleteBefore = lost.reduce((a, b) => Math.max(a, b), 0);
   const entries = found.slice(0, pageSize(limit) + 1).map(({ hubId, record }) => entryOf(hubId, record));
   return answered({
     ...pageOf(entries, limit),
     gaps,
     archives,
-    ordinary_since: overwritten > 0 ? isoTime(overwritten) : null,
+    ordinary_since: incompleteBefore > 0 ? isoTime(incompleteBefore) : null,
   });
 }
 
@@ -79,7 +83,7 @@ function copiesAt({ registry, config }: ListingParts, { hub }: AuditFilter, now:
 /** True if the archive may have administrative changes that this record does not name. */
 function isSummary(record: AuditRecord): boolean {
   if (record.action === "state.transaction") return record.role === "admin";
-  return record.count + record.unsettled > 1 && categoryOf(record) !== null;
+  return (record.count + record.unsettled > 1 || namesNoTarget(record)) && categoryOf(record) !== null;
 }
 
 function matches(record: AuditRecord, { subject, action, target, since, administrative }: AuditFilter): boolean {

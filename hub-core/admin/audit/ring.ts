@@ -2,12 +2,17 @@
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { type AuditRecord, MAX_AUDITED } from "../../base/wire/audit-records.ts";
 
-/**
- * The first 8 identical actions of a caller per window get a record each. Later ones only increment the last record's
- * count.
- */
+/** The first 8 equal actions of a caller per window get a record each. After them, a repeat raises its record's count. */
 export const RECORDS_PER_WINDOW = 8;
+/** A caller's action names this many targets per window. One further record counts the rest, so that a flood is cheap. */
+export const NAMED_PER_WINDOW = 16;
+/** The target of that further record. */
+export const OTHER_TARGETS = "(other targets)";
 export const WINDOW_MS: DurationMs = 60_000;
+
+export function namesNoTarget({ target }: Pick<AuditRecord, "target">): boolean {
+  return target.endsWith(OTHER_TARGETS);
+}
 
 /** Returns the time before which changes may have been overwritten, or null if the ring has never been full. */
 export function overwrittenBefore(ring: readonly AuditRecord[]): Millis | null {

@@ -9,7 +9,7 @@ import type { Hub } from "../../hub/hub.ts";
 import { HubWorld, storedAfter, TWO_REGIONS } from "../../hub/hub-world.test-helper.ts";
 import type { Request } from "../../hub/requests/requests.ts";
 import type { AuditEntry, AuditFilter, AuditPage } from "./query.ts";
-import { RECORDS_PER_WINDOW, WINDOW_MS } from "./ring.ts";
+import { NAMED_PER_WINDOW, OTHER_TARGETS, RECORDS_PER_WINDOW, WINDOW_MS } from "./ring.ts";
 import { type AuditStore, AuditTrail } from "./trail.ts";
 
 let world: HubWorld;
@@ -128,14 +128,25 @@ test("AUDIT-4: a caller's repeated changes are aggregated into a few records wit
     (world.hubs.get("l-east-1") as Hub).metrics.value("registry_records_published_total", { kind: "audit" });
   for (let i = 0; i < 200; i++) ask("l-east-1", count(`hits-${i % 50}`), ada, 10);
   world.run(6_000);
-  expect(told()).toBeLessThanOrEqual(RECORDS_PER_WINDOW + 2);
+  expect(told()).toBeLessThanOrEqual(NAMED_PER_WINDOW + 3);
   const mine = entries("g");
-  expect(mine).toHaveLength(RECORDS_PER_WINDOW);
+  expect(mine).toHaveLength(NAMED_PER_WINDOW + 1);
   expect(mine.reduce((sum, entry) => sum + entry.count, 0)).toBe(200);
-  expect(mine[0]).toMatchObject({ count: 200 - RECORDS_PER_WINDOW + 1, target: "hits-49" });
+  expect(mine[0]).toMatchObject({ count: 200 - NAMED_PER_WINDOW, target: OTHER_TARGETS, token_id: null });
+  const unnamed = page("g", { target: "hits-49" });
+  expect([unnamed.entries, (unnamed.ordinary_since ?? "") > (mine[0]?.last_at ?? "")]).toEqual([[], true]);
   world.run(WINDOW_MS);
   ask("l-east-1", count("later"));
-  expect(entries("g")).toHaveLength(RECORDS_PER_WINDOW + 1);
+  expect(entries("g")).toHaveLength(NAMED_PER_WINDOW + 2);
+});
+
+test("AUDIT-4: a record counts only changes of its own target and token", () => {
+  const keys = Array.from({ length: 10 }, (_, i) => `k${i}`);
+  for (const key of [...keys, "k9", "k9"]) ask("r-east", put(key), ada, 200);
+  ask("r-east", put("rejected", { expect: { version: 9 } }), ada, 200);
+  ask("r-east", put("k9"), { ...ada, tokenId: "t-2" }, 6_000);
+  const told = entries("g").map(({ target, token_id, count }) => `${target} ${token_id} ${count}`);
+  expect(told.toReversed()).toEqual([...keys.map((key) => `east:${key} t-1 ${key === "k9" ? 3 : 1}`), "east:k9 t-2 1"]);
 });
 
 test("AUDIT-4: a day of denied requests evicts no change", () => {

@@ -15,8 +15,9 @@ import type { LogFields } from "../../base/telemetry/log-events.ts";
 import { type Removal, reasonFor } from "../../base/telemetry/removals.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { type AuditRecord, MAX_AUDITED, NAME_BYTES, TARGET_BYTES } from "../../base/wire/audit-records.ts";
-import { ArchiveWriter, categoryOf, type Draft, isVoid, type StoredArchive } from "./archive.ts";
-import { RECORDS_PER_WINDOW, WINDOW_MS } from "./ring.ts";
+import { RESERVED } from "../../protocols/reserved-keys/keys.ts";
+import { ArchiveWriter, categoryOf, DECISIONS, type Draft, isVoid, type StoredArchive } from "./archive.ts";
+import { NAMED_PER_WINDOW, OTHER_TARGETS, RECORDS_PER_WINDOW, WINDOW_MS } from "./ring.ts";
 
 /** Denied requests are aggregated over a longer window, so that they cannot evict the records of real changes. */
 const REFUSED_WINDOW_MS: DurationMs = 24 * 3_600_000;
@@ -38,6 +39,8 @@ export interface AuditStore {
 
 interface Entry {
   readonly streak: Streak;
+  /** The target of all its changes, in full. Null if it counts those for which the streak has no record left. */
+  readonly target: string | null;
   /** The record's number is 0 until it is first stored. */
   record: AuditRecord;
   /** Number of requests that have not been answered yet. */
@@ -54,6 +57,7 @@ interface Streak {
   readonly since: Millis;
   records: number;
   last: Entry | null;
+  others: Entry | null;
 }
 
 interface Pending {
@@ -122,7 +126,7 @@ export class AuditTrail {
   }
 
   #end(pending: Pending, reply: Reply, ctx: Pick<Context, "now" | "log">): void {
-    const { entry, change, caller } = pending;
+    const { entry, caller } = pending;
     const isUnknown = !reply.ok && reply.problem.code === "outcome_unknown";
     if (reply.ok || isUnknown)
       ctx.log("info", "change_made", { ...logFields(pending), outcome: isUnknown ? "unknown" : "done" });
@@ -131,11 +135,7 @@ export class AuditTrail {
     const { count, unsettled, at } = entry.record;
     entry.awaited -= 1;
     if (reply.ok) {
-      const last = {
-        until: ctx.now,
-        target: cutToBytes(change.target, TARGET_BYTES),
-        requestId: cut(caller.requestId),
-      };
+      const last = { until: ctx.now, requestId: entry.target === null ? "" : cut(caller.requestId) };
       const { stored } = entry;
       this.#change(entry, { ...last, at: count === 0 ? ctx.now : at, count: count + 1, unsettled: unsettled - 1 });
       // A consensus write is already stored as unsettled. Its reply need not wait for the disk merely to raise a count.
@@ -191,17 +191,27 @@ export class AuditTrail {
     // A record must not count both ordinary and administrative changes, because the archive replaces only the latter.
     const category = categoryOf({ ...change, role });
     const streak = this.#streakOf(`${change.action} ${category} ${role} ${subject}`, windowMs, now);
-    if (streak.last && streak.records >= RECORDS_PER_WINDOW) return streak.last;
     const record = recordOf(change, caller, now);
-    streak.records += 1;
-    streak.last = { streak, record, awaited: 0, nextPart: category === null ? 1 : 0, stored: false, publishAt: 0 };
-    return streak.last;
+    const { last, records } = streak;
+    // Only the last record may count on, because each counting record is published again and again.
+    const isRepeat = last?.target === change.target && last.record.tokenId === record.tokenId;
+    if (isRepeat && records >= RECORDS_PER_WINDOW) return last;
+    const fresh = { streak, awaited: 0, nextPart: category === null ? 1 : 0, stored: false, publishAt: 0 };
+    if (records < NAMED_PER_WINDOW) {
+      streak.records += 1;
+      streak.last = { ...fresh, target: change.target, record };
+      return streak.last;
+    }
+    // Every build derives a record's category from its target.
+    const target = category === DECISIONS ? RESERVED + OTHER_TARGETS : OTHER_TARGETS;
+    streak.others ??= { ...fresh, target: null, record: { ...record, target, tokenId: null, requestId: "" } };
+    return streak.others;
   }
 
   #streakOf(name: string, windowMs: DurationMs, now: Millis): Streak {
     const known = this.#streaks.get(name);
     if (known && now - known.since < windowMs) return known;
-    const streak: Streak = { since: now, records: 0, last: null };
+    const streak: Streak = { since: now, records: 0, last: null, others: null };
     this.#streaks.renew(name, streak);
     return streak;
   }
@@ -222,7 +232,8 @@ export class AuditTrail {
   #forget(entry: Entry, out: Outbox): void {
     const { number } = entry.record;
     this.#open.delete(entry);
-    entry.streak.records -= 1;
+    if (entry.target === null) entry.streak.others = null;
+    else entry.streak.records -= 1;
     if (entry.streak.last === entry) entry.streak.last = null;
     // There is nothing to discard if the entry was never stored or its slot has been reused.
     if (number === 0 || this.#highest - number >= MAX_AUDITED) return;

@@ -41,7 +41,7 @@ export const auditRecord = /* @__PURE__ */ hubsKind(() => ({
     /** The record's sequence number on its hub. Its slot is this number modulo `MAX_AUDITED`. */
     number: uint,
     action: text(NAME_BYTES),
-    /** The changed object. If the record covers several changes, this is the last one's. */
+    /** The changed object. All changes that the record covers have this target, unless it is `OTHER_TARGETS`. */
     target: text(TARGET_BYTES),
     /** The caller's identity, or empty if it is unknown. */
     subject: text(NAME_BYTES),

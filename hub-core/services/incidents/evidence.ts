@@ -1,5 +1,6 @@
 /** Collects what an incident records besides its faults: the affected services, prior changes and sample decisions. */
 
+import { namesNoTarget } from "../../admin/audit/index.ts";
 import type { Splits } from "../../base/config/hub-config.ts";
 import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
@@ -173,7 +174,7 @@ export function changesBefore(beganAt: Millis, services: readonly Service[], sou
   };
   const audited = [...audits.hubs()].flatMap((hubId) => Array.from(audits.of(hubId), (each) => [hubId, each] as const));
   for (const [hubId, { action, target, subject, at, until, count }] of audited) {
-    if (count === 0) continue;
+    if (count === 0 || namesNoTarget({ target })) continue;
     const change = { at: until <= beganAt ? until : at, action, target: target || hubId, by: subject, namespace: null };
     const cluster = clusters.get(target);
     if (Object.hasOwn(OF_CLUSTER, action) && (cluster || !catalog.cluster(target)))

@@ -48,16 +48,9 @@ async function run(options: AuditOptions): Promise<void> {
   if (options.follow) return follow(target, options, page);
   print(options.json, page, () => {
     const more = page.next_cursor === null ? "" : "\nand earlier ones: --limit shows up to 1000";
-    const listed = page.entries.length === 0 ? nothing(options) : `${auditTable(page.entries)}${more}`;
+    const listed = page.entries.length === 0 ? "no changes are recorded" : `${auditTable(page.entries)}${more}`;
     return `${listed}\n\n${reachOf(page, options)}`;
   });
-}
-
-function nothing({ target, administrative }: AuditOptions): string {
-  if (target === undefined || administrative) return "no changes are recorded";
-  return paragraph(
-    `no record names ${target}. Similar ordinary writes within a minute share one record, which names only the last target. The log has them all, as change_made`,
-  );
 }
 
 function reachOf({ reach }: Partial<AuditPage>, { administrative }: AuditOptions): string {

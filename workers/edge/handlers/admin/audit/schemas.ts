@@ -35,7 +35,11 @@ const auditEntrySchema = z
       .openapi({ description: "The token's subject. Null if it is unknown or authentication is off" }),
     role: z.enum(["viewer", "operator", "admin", "agent"]).nullable(),
     action: z.string(),
-    target: z.string().openapi({ description: "The changed object. If `count` is greater than 1, the last one" }),
+    target: z
+      .string()
+      .openapi({
+        description: "The changed object. `(other targets)` marks an entry that only counts a flood of changes",
+      }),
     administrative: z.boolean().openapi({ description: "True if the change is kept for `monitoring.audit_retention`" }),
     reason: z
       .string()
@@ -43,7 +47,7 @@ const auditEntrySchema = z
       .openapi({ description: "Why MPREG made the change by itself. Null if a caller made it" }),
     count: z.int().openapi({ description: "Number of changes combined in this entry" }),
     unsettled: z.int().openapi({ description: "Number of additional requests whose outcome is unknown" }),
-    request_id: z.string().nullable(),
+    request_id: z.string().nullable().openapi({ description: "The last request, if `count` is greater than 1" }),
     token_id: z.string().nullable(),
   })
   .openapi("AuditEntry");
