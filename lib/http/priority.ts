@@ -28,7 +28,7 @@ export function priorityOfCall(method: string, target: string): CallPriority {
   if (path.startsWith("/peer/")) return { priority: "peer", subject: path };
   const isRead = method === "GET" || method === "HEAD" || method === "OPTIONS";
   if (isUrgent(method, path)) return { priority: "urgent", subject: path };
-  const isListing = isRead || path === "/api/simulate" || path === "/admin/backup";
+  const isListing = isRead || path === "/api/simulate" || path.startsWith("/admin/backup");
   if (isListing && LISTINGS.test(path.startsWith("/v1/") ? whole : path)) return { priority: "listing", subject: "" };
   return { priority: isRead || LIKE_READS.test(path) ? "read" : "write", subject: "" };
 }

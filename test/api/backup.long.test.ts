@@ -163,7 +163,7 @@ test("replace=everything undoes decisions made after the backup", async () => {
 
 test.each<[string, (taken: Backup) => unknown, number, string]>([
   ["another federation", (taken) => ({ ...taken, federation: "mars" }), 409, "wrong_federation"],
-  ["another version", (taken) => ({ ...taken, version: 3 }), 400, "invalid_request"],
+  ["another version", (taken) => ({ ...taken, version: 4 }), 400, "invalid_request"],
   [
     "a changed value",
     (taken) => JSON.parse(JSON.stringify(taken).replace('"value":1', '"value":2')),

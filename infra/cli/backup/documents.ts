@@ -104,7 +104,7 @@ export function clustersIn({ clusters, cluster_windows }: BackupDocument): Saved
   return clusters?.entries.map((entry) => ({ ...entry, ...byId.get(entry.registration.cluster_id) })) ?? [];
 }
 
-export function hasSections(document: BackupDocument): boolean {
+export function hasSections(document: Partial<Record<SectionName, unknown>>): boolean {
   return SECTION_NAMES.some((name) => document[name] !== undefined);
 }
 

@@ -258,6 +258,7 @@ async function administration(api: Recorder, address: string): Promise<void> {
   await api.call("putConfig", {}, { limits: { max_clusters: 200 } });
   await api.call("getConfig");
   const backup = await api.call("createBackup", {}, { groups: ["global"] });
+  await api.call("backUpGroupPage", {}, { group: "global" });
   await api.call("restoreBackup", { replace: "everything" }, backup);
   const registration = {
     cluster_id: "db-1",

@@ -2,6 +2,7 @@
 import type { Restored } from "../../../../client/answers.ts";
 import { counted } from "../../../base/plural.ts";
 import type { Summary } from "../../backup/documents.ts";
+import { joinGroups } from "../../backup/parts.ts";
 import { someOf, table } from "../../table.ts";
 
 export function summaryText(file: string, summary: Summary): string {
@@ -69,7 +70,7 @@ interface Planned {
 
 /** Lists what a restore with `--replace` would overwrite or delete. `plans` are the results of its checks. */
 export function replacedLines(plans: readonly Restored[]): string[] {
-  const groups = plans.flatMap((plan) => plan.groups);
+  const groups = joinGroups(plans.flatMap((plan) => plan.groups));
   const lineOf = (singular: string, plural: string, found: readonly (Planned | undefined)[]): string[] => {
     const parts = found.filter((part) => part !== undefined);
     // An edge of 0.5.0 does not say which of its writes replace something.

@@ -12,6 +12,7 @@ import { BackupWriter, BadBackup, inspect, readBackup, unfinished } from "../../
 import {
   type BackupDocument,
   Contents,
+  checksumOf,
   clustersIn,
   hasSections,
   isEmpty,
@@ -19,7 +20,9 @@ import {
   type Summary,
   withoutRegions,
 } from "../../backup/documents.ts";
+import { groupInPages } from "../../backup/group-pages.ts";
 import { inRounds } from "../../backup/in-rounds.ts";
+import { isLarge, joinGroups, partsOf, type RestoreBody, WITH_PARTS } from "../../backup/parts.ts";
 import type { Secret } from "../../backup/seal.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
@@ -119,7 +122,7 @@ async function run(file: string, options: BackupOptions): Promise<void> {
 }
 
 /**
- * Fetches one group or page at a time, which bounds memory use. While a region or a hub's records are out of reach, the
+ * Holds one group or page at a time, which bounds memory use. While a region or a hub's records are out of reach, the
  * rest goes into another file, because the earlier backup may have the only copy of them.
  */
 export async function backupTo(file: string, secret: Secret | null, target: Target): Promise<void> {
@@ -182,7 +185,8 @@ async function* documentsOf(target: Target, unreachable: Map<string, string>): A
   for (const [i, group] of groups.entries()) {
     step(`group ${i + 1} of ${groups.length}: ${group}`);
     try {
-      const document = await take({ groups: [group], ...(current && { sections: [] }) });
+      const paged = current && (await groupInPages(target, group, current));
+      const document = paged ?? (await take({ groups: [group], ...(current && { sections: [] }) }));
       if (document.log_ends) log_ends = { ...log_ends, ...document.log_ends };
       yield document;
     } catch (error) {
@@ -236,7 +240,8 @@ export async function restoreFrom(
     await guard(losses, { yes }, "Stop each of these clusters that no longer has the primary database");
   }
   const choices = { replace, ...(ignoreClock && ({ ignore_clock: "true" } as const)) };
-  /** The check adds its result for each document to `plans`, and the restore takes them. */
+  let takesParts: boolean | undefined;
+  /** The check adds its result for each request to `plans`, and the restore takes them. */
   const send = async (query: RestoreInput["query"], doing: string, plans: Restored[]): Promise<Restored> => {
     let restored: Restored = { groups: [] };
     for await (const document of only ? regionsIn(file, secret, only) : inOrder(file, secret, without)) {
@@ -246,11 +251,14 @@ export async function restoreFrom(
       });
       step(`${doing} ${[...document.groups.map(({ group }) => group), ...sections].join(", ")}`);
       try {
-        const write = (): Promise<Restored> => restoreOne(target, { ...choices, ...query }, document);
-        const check = (): Promise<Restored> => restoreOne(target, { ...choices, ...query, check: "only" }, document);
-        const part = await (query.check ? check() : inRounds(plans.shift() as Restored, write, check));
-        if (query.check) plans.push(part);
-        restored = sumOf(restored, part);
+        if (document.groups.some(isLarge)) takesParts ??= await acceptsParts(target, document);
+        for (const body of takesParts ? partsOf(document) : [document]) {
+          const write = (): Promise<Restored> => restoreOne(target, { ...choices, ...query }, body);
+          const check = (): Promise<Restored> => restoreOne(target, { ...choices, ...query, check: "only" }, body);
+          const part = await (query.check ? check() : inRounds(plans.shift() as Restored, write, check));
+          if (query.check) plans.push(part);
+          restored = sumOf(restored, part);
+        }
       } catch (error) {
         if (!query.check && error instanceof CommandError) error.message += `\n${unfinishedText(summary, restored)}`;
         throw error;
@@ -302,9 +310,12 @@ async function* regionsIn(
   }
 }
 
-async function restoreOne(target: Target, query: RestoreInput["query"], document: BackupDocument): Promise<Restored> {
+async function restoreOne(target: Target, query: RestoreInput["query"], document: RestoreBody): Promise<Restored> {
   // An older build refuses version 2. With version 1, it would skip the sections silently.
-  const json = { ...document, ...(hasSections(document) && { version: 2 }) } as RestoreInput["json"];
+  const json = {
+    ...document,
+    version: Math.max(document.version, hasSections(document) ? 2 : 1),
+  } as RestoreInput["json"];
   try {
     return await callOk(target, ({ admin }) => admin.restore.$post({ query, json }), { timeoutMs: GROUP_WITHIN_MS });
   } catch (error) {
@@ -313,8 +324,16 @@ async function restoreOne(target: Target, query: RestoreInput["query"], document
   }
 }
 
+/** False for a federation that has yet to be updated, or was rolled back. */
+async function acceptsParts(target: Target, { format, federation, created_at }: BackupDocument): Promise<boolean> {
+  const empty = { federation_groups: [], groups: [], checksum: checksumOf([]) };
+  const json: RestoreInput["json"] = { format, version: WITH_PARTS, federation, created_at, ...empty };
+  const checked = callOk(target, ({ admin }) => admin.restore.$post({ query: { check: "only" }, json }));
+  return (await nullOn("invalid_request", checked)) !== null;
+}
+
 function sumOf(a: Restored, b: Restored): Restored {
-  const sum: Restored = { ...a, ...b, groups: [...a.groups, ...b.groups] };
+  const sum: Restored = { ...a, ...b, groups: joinGroups([...a.groups, ...b.groups]) };
   for (const name of SECTION_NAMES) {
     const [first, second] = [a[name], b[name]];
     if (!first || !second) continue;

@@ -5,7 +5,7 @@ import type { AnswerTo } from "../../../../../hub-core/hub/index.ts";
 import { agreementWithin, ask, type HubContext, membersHere, sendTo } from "../../../hub-client/index.ts";
 import { instead, writeHere } from "./reach.ts";
 import { withRetries, writeAll } from "./retries.ts";
-import type { ProposalBackup, RestoredProposals, RestoreOptions } from "./schemas.ts";
+import type { GroupPage, ProposalBackup, RestoredProposals, RestoreOptions } from "./schemas.ts";
 
 type Proposal = AnswerTo<"proposal-get">;
 
@@ -33,15 +33,14 @@ export async function proposalsOf(c: HubContext, group: GroupId, state?: "active
   return answered(all);
 }
 
-/** `versions` are those of the keys in the same backup. */
-export function proposalBackup(proposal: Proposal, versions: ReadonlyMap<string, number>): ProposalBackup {
+export function proposalBackup(proposal: Proposal): NonNullable<GroupPage["rest"]>["proposals"][number] {
   const { proposal_id, kind, key, value, expect, threshold, expires_at, voters, votes } = proposal;
   return {
     proposal_id,
     kind,
     key,
     value,
-    ...(expect && { expect: { ...expect, is_met: expect.version === (versions.get(key) ?? 0) } }),
+    ...(expect && { expect }),
     threshold,
     expires_at,
     voters: voters.length,

@@ -113,7 +113,7 @@ async function restoreElsewhere(
     ...(check && { check: "only" }),
     ...(ignoreClock && { ignore_clock: "true" }),
   };
-  const about = { format, version: 1, federation, federation_groups, created_at };
+  const about = { format, version: saved.part ? 3 : 1, federation, federation_groups, created_at };
   const part = { ...about, groups: [saved], checksum: await checksumOf([saved]) };
   const reply = await askElsewhere<{ groups: [RestoredGroup] }>(c, saved.group, query, part);
   if (!reply.ok) return reply;

@@ -18,19 +18,21 @@ import {
 import { ask, writeOptions } from "../../../hub-client/index.ts";
 import { registeredSchema } from "../../catalog/clusters/index.ts";
 import { MAX_BATCH, RESTORE_CLUSTER, RESTORE_CLUSTERS, restoring, writeFromHere } from "./cluster-writes.ts";
-import { atGlobalGroup } from "./reach.ts";
+import { atGlobalGroup, isHere } from "./reach.ts";
 import { restoreBackup } from "./restore.ts";
 import {
+  askedPageSchema,
   askedSchema,
   type Backup,
   type BackupPart,
   backupSchema,
   type ClusterBackup,
   clusterBackupSchema,
+  groupPageSchema,
   restoredSchema,
   restoreQuerySchema,
 } from "./schemas.ts";
-import { takeBackup } from "./take.ts";
+import { takeBackup, takeGroupPage } from "./take.ts";
 
 const admin = { tags: ["Administration"], middleware: requires("admin") };
 
@@ -46,6 +48,16 @@ const postBackup = createRoute({
     200: json(backupSchema, "The backup. It is not encrypted, so treat it as a secret"),
     ...problems,
   },
+});
+
+const postGroupPage = createRoute({
+  ...admin,
+  operationId: "backUpGroupPage",
+  method: "post",
+  path: "/admin/backup/group",
+  summary: "Back up one group in pages of about 1 MiB",
+  request: { body: body(askedPageSchema) },
+  responses: { 200: json(groupPageSchema, "The page. It is not encrypted, so treat it as a secret"), ...problems },
 });
 
 const postRestore = createRoute({
@@ -97,6 +109,15 @@ export const backupRoutes = (feature?: BackupPart) =>
       if (revoked) return revoked;
       const asked = c.req.valid("json") ?? {};
       const reply = await atGlobalGroup(c, asked, () => takeBackup(c, asked, feature));
+      if (!reply.ok) return sendProblem(c, reply.problem);
+      return c.json(reply.value, 200);
+    })
+    .openapi(postGroupPage, async (c) => {
+      const revoked = await refusalOfRevoked(c);
+      if (revoked) return revoked;
+      const asked = c.req.valid("json");
+      const take = () => takeGroupPage(c, asked, feature);
+      const reply = await (isHere(c, asked.group) ? take() : atGlobalGroup(c, asked, take));
       if (!reply.ok) return sendProblem(c, reply.problem);
       return c.json(reply.value, 200);
     })

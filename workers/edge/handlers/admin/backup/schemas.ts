@@ -62,6 +62,17 @@ const markSchema = z
   })
   .openapi({ description: "The role of an endpoint that the sites file no longer has" });
 
+const partSchema = z
+  .object({
+    has: z.enum(["names", "values", "decisions"]).openapi({
+      description:
+        "`names` lists all keys of a range, whose values are ignored. `values` has some keys to write. `decisions` has all keys under `mpreg/`, which the others leave out",
+    }),
+    after: z.string().optional().openapi({ description: "The range begins after this key. Default: at the first" }),
+    last: z.string().optional().openapi({ description: "The range ends with this key. Default: with the last" }),
+  })
+  .openapi({ description: "In a restore, marks a part of a large group. It needs `version` 3" });
+
 export const groupBackupSchema = z
   .object({
     group: groupName,
@@ -92,9 +103,48 @@ export const groupBackupSchema = z
       .array(value)
       .optional()
       .openapi({ description: "The canary of each service. Only in the group `global`" }),
+    part: partSchema.optional(),
   })
   .openapi("GroupBackup");
 export type GroupBackup = z.output<typeof groupBackupSchema>;
+
+export const askedPageSchema = z
+  .strictObject({
+    group: groupName,
+    cursor: z.string().min(1).optional().openapi({ description: "The `next_cursor` of the previous page" }),
+    since: z.int().min(0).optional().openapi({ description: "The `revision` of the previous page" }),
+  })
+  .refine(({ cursor, since }) => (cursor === undefined) === (since === undefined), {
+    path: ["since"],
+    message: "belongs with `cursor`: send both or neither",
+  });
+export type AskedPage = z.output<typeof askedPageSchema>;
+
+export const groupPageSchema = z
+  .object({
+    updates: z
+      .array(
+        z.object({
+          key: z.string(),
+          value: value.optional(),
+          version: z.int().optional(),
+          is_leased: z.literal(true).optional(),
+        }),
+      )
+      .openapi({ description: "Each replaces the earlier ones of its key. Save only the keys that have a value" }),
+    revision: z.int().openapi({ description: "All keys so far have their values of this revision" }),
+    next_cursor: z.string().nullable(),
+    rest: groupBackupSchema
+      .pick({ taken_at: true, declarations: true, canaries: true })
+      .extend({
+        proposals: z.array(proposalBackupSchema.extend({ expect: z.object({ version: z.int().min(0) }).optional() })),
+        log_ends: z.record(z.string(), z.int().min(0)),
+      })
+      .optional()
+      .openapi({ description: "The other contents of the group's backup. Only on the last page" }),
+  })
+  .openapi("GroupPage");
+export type GroupPage = z.output<typeof groupPageSchema>;
 
 // A page's checksum depends on the order of the fields, which must therefore be that of a cluster's answer.
 const { interval_ms: _interval, timeout_ms: _timeout, ...checkOptions } = checkFields;
@@ -166,8 +216,10 @@ export const backupSchema = z
   .object({
     format: z.literal(FORMAT),
     version: z
-      .literal([1, 2])
-      .openapi({ description: "2 if the request named `sections`. Builds that would skip the sections refuse it" }),
+      .literal([1, 2, 3])
+      .openapi({
+        description: "2 if the request named `sections`, and 3 for a `part`. Builds that would skip those refuse it",
+      }),
     federation: z.string(),
     federation_groups: z
       .array(groupName)

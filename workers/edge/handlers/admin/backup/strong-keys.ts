@@ -3,6 +3,7 @@ import { canonical } from "../../../../../hub-core/base/json/canonical-json.ts";
 import { parseExactly } from "../../../../../hub-core/base/json/exact-json.ts";
 import { answered, type Reply, refused } from "../../../../../hub-core/base/problem.ts";
 import type { GroupId, Json, Millis } from "../../../../../hub-core/base/types.ts";
+import type { KeyAnswer } from "../../../../../hub-core/base/wire/key-values.ts";
 import { GLOBAL_GROUP } from "../../../../../hub-core/base/wire/log.ts";
 import { CONFIG_KEY, isRevocation, RESERVED } from "../../../../../hub-core/hub/index.ts";
 import { restorableFrom, revisionAfterRestore } from "../../../../../hub-core/protocols/consensus/index.ts";
@@ -10,11 +11,11 @@ import { mayUseReserve } from "../../../../../hub-core/protocols/state/strong/in
 import { sleep } from "../../../../../lib/waits.ts";
 import { GLOBAL_HERE, type HubContext } from "../../../hub-client/index.ts";
 import { decide } from "../configuration/index.ts";
+import { scanKeys } from "./key-pages.ts";
 import { lostPart, notEmpty } from "./not-empty.ts";
 import { writeHere } from "./reach.ts";
 import { type Write, withRetries, writeAll } from "./retries.ts";
 import type { BackupPart, GroupBackup, RestoredGroup, RestoreOptions } from "./schemas.ts";
-import { snapshotOf } from "./snapshot.ts";
 
 interface Plan {
   readonly group: GroupId;
@@ -68,33 +69,50 @@ async function planFor(
   replace: boolean,
   feature: BackupPart | undefined,
 ): Promise<Reply<Plan>> {
-  const { group } = backup;
+  const { group, part } = backup;
   const revision = revisionAfterRestore(backup.revision, Date.now());
-  const present = await snapshotOf(c, group);
-  if (!present.ok) return present;
+  const isCovered = (key: string): boolean => !part || key.startsWith(RESERVED) === (part.has === "decisions");
   // Hubs copy the reserved keys from the global group to the other groups, so skip them there.
-  const ours = ([key]: readonly [string, unknown]): boolean =>
+  const isOurs = (key: string): boolean =>
     group === GLOBAL_GROUP ? !feature?.ownsKey(key) : !key.startsWith(RESERVED);
-  const wanted = new Map(backup.keys.map(({ key, value }) => [key, JSON.stringify(value)] as const).filter(ours));
-  const here = [...present.value.keys].filter(ours);
-  const differing = here.filter(([key, value]) => wanted.get(key) !== value).map(([key]) => key);
-  const conflicts = replace ? [] : [...differing, ...present.value.leased];
-  if (conflicts.length > 0) return notEmpty(`Group ${group} has keys`, conflicts, { group, keys: conflicts.length });
-  const surplus = [...here.map(([key]) => key), ...present.value.leased].filter(
-    (key) => !wanted.has(key) && !isBalloted(key) && !isRevocation(key),
-  );
-  // Reset configuration overrides that the backup lacks. Removed regions stay removed, because they may be gone.
-  const overrides = here.find(([key]) => key === CONFIG_KEY)?.[1];
-  const config = overrides === undefined ? null : withPresentSplits(wanted.get(CONFIG_KEY) ?? "{}", overrides);
-  const keys = wanted.size;
-  if (config) wanted.set(CONFIG_KEY, config.text);
-  // A restore must not make a revoked token valid again.
-  for (const [key, value] of here)
-    if (isRevocation(key) && !revokesMore(wanted.get(key), value)) wanted.set(key, value);
-  const missing = [...wanted].filter(([key, value]) => present.value.keys.get(key) !== value);
-  const leased = new Set(present.value.leased);
-  const overwritten = missing.map(([key]) => key).filter((key) => present.value.keys.has(key) || leased.has(key));
-  return answered({ group, revision, keys, missing, surplus, overwritten, keptSplits: config?.kept ?? [] });
+  const saved = backup.keys.filter(({ key }) => isCovered(key) && isOurs(key));
+  const wanted = new Map(saved.map(({ key, value }) => [key, JSON.stringify(value)]));
+  const missing = new Map(part?.has === "names" ? [] : wanted);
+  const keys = missing.size;
+  const [conflicts, surplus, overwritten, keptSplits]: [string[], string[], string[], string[]] = [[], [], [], []];
+  const compare = ({ key, value, lease }: KeyAnswer): void => {
+    const present = lease ? null : JSON.stringify(value);
+    let outcome = wanted.get(key);
+    if (present !== outcome) conflicts.push(key);
+    // Reset configuration overrides that the backup lacks. Removed regions stay removed, because they may be gone.
+    if (present !== null && key === CONFIG_KEY) {
+      const config = withPresentSplits(outcome ?? "{}", present);
+      outcome = config.text;
+      keptSplits.push(...config.kept);
+    }
+    // A restore must not make a revoked token valid again.
+    if (present !== null && isRevocation(key) && !revokesMore(outcome, present)) outcome = present;
+    if (outcome === undefined) {
+      if (!key.startsWith(RESERVED)) surplus.push(key);
+    } else if (outcome === present) missing.delete(key);
+    else {
+      missing.set(key, outcome);
+      overwritten.push(key);
+    }
+  };
+  // A key that the backup has belongs to a part with values, and any other to a part with names.
+  const isInPart = (key: string): boolean =>
+    isCovered(key) && (!part || part.has === "decisions" || wanted.has(key) === (part.has === "values"));
+  const range = part?.has === "decisions" ? { prefix: RESERVED } : { after: part?.after };
+  const scanned = await scanKeys(c, group, range, (present) => {
+    if (part?.last !== undefined && present.key > part.last) return false;
+    if (isInPart(present.key) && (present.lease || isOurs(present.key))) compare(present);
+    return present.key !== part?.last;
+  });
+  if (!scanned.ok) return scanned;
+  if (!replace && conflicts.length > 0)
+    return notEmpty(`Group ${group} has keys`, conflicts, { group, keys: conflicts.length });
+  return answered({ group, revision, keys, missing: [...missing], surplus, overwritten, keptSplits });
 }
 
 /** A subject that was revoked twice has one key, and the later time covers more of its tokens. */

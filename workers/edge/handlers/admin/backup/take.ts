@@ -1,29 +1,32 @@
 /** Takes a backup at an edge that has a hub of the global group. Other regions' edges read their own groups. */
 
 import type { ErrorCode } from "../../../../../hub-core/base/error-codes.ts";
-import { parseExactly } from "../../../../../hub-core/base/json/exact-json.ts";
 import { OVERLOADED } from "../../../../../hub-core/base/load/priorities.ts";
 import { answered, type Reply, refused } from "../../../../../hub-core/base/problem.ts";
 import type { GroupId, HubId } from "../../../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../../../hub-core/base/wire/log.ts";
 import type { LogEnds } from "../../../../../hub-core/catalog/registry/index.ts";
+import { RESERVED } from "../../../../../hub-core/hub/index.ts";
+import { GroupSnapshot, type PagePosition } from "../../../../../lib/group-snapshot.ts";
 import { jsonBytes, MAX_BACKUP_BYTES } from "../../../filters/http/index.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
+import { changesBetween, listKeys, updateOf } from "./key-pages.ts";
 import { proposalBackup, proposalsOf } from "./proposals.ts";
 import { askElsewhere, audited, failedRegions, isHere } from "./reach.ts";
 import { withRetries } from "./retries.ts";
 import {
   type Asked,
+  type AskedPage,
   type Backup,
   type BackupPart,
   checksumOf,
   FORMAT,
   type GroupBackup,
+  type GroupPage,
   SECTION_NAMES,
 } from "./schemas.ts";
 import { SECTIONS } from "./section-list.ts";
 import { askComplete, takePage } from "./sections.ts";
-import { snapshotOf } from "./snapshot.ts";
 import { separateWindows } from "./windows.ts";
 
 /** The size after which a page of a section ends. It bounds the memory and the time of a backup or restore call. */
@@ -96,35 +99,68 @@ async function takeGroup(
   feature?: BackupPart,
 ): Promise<Reply<{ saved: GroupBackup; ends: LogEnds }>> {
   if (!isHere(c, group)) {
-    // A machine without power refuses no connection, so asking it would take minutes.
-    const failed = c.env.handover.redirects > 0 ? null : await failedHubs(c, [group], [group]);
-    if (failed && !failed.ok) return failed;
-    const reply = await askElsewhere<Backup>(c, group, {}, { groups: [group] });
+    const reply = await askRegion<Backup>(c, group, { groups: [group] });
     return reply.ok
       ? answered({ saved: reply.value.groups[0] as GroupBackup, ends: reply.value.log_ends ?? {} })
       : reply;
   }
   const note = await audited(c, "backup", group);
   if (!note.ok) return note;
-  // Proposals come first, so that the keys have the value of one that commits in between.
-  const pending = await proposalsOf(c, group, "active");
-  if (!pending.ok) return pending;
-  const taken = await snapshotOf(c, group);
-  if (!taken.ok) return taken;
+  const snapshot = new GroupSnapshot();
+  for (let position: PagePosition | null = {}; ;) {
+    const page = await readPage(c, { group, ...position }, feature);
+    if (!page.ok) return page;
+    position = snapshot.add(page.value);
+    if (!page.value.rest) continue;
+    const { log_ends: ends, proposals, ...rest } = page.value.rest;
+    return answered({ saved: { group, ...snapshot.saved(proposals), ...rest }, ends });
+  }
+}
+
+/** Takes one page of a group's backup. The caller joins the pages with `GroupSnapshot`. */
+export async function takeGroupPage(c: HubContext, asked: AskedPage, feature?: BackupPart): Promise<Reply<GroupPage>> {
+  const { group } = asked;
+  if (isHere(c, group)) {
+    const note = await audited(c, "backup", group);
+    return note.ok ? readPage(c, asked, feature) : note;
+  }
+  const reply = await askRegion<GroupPage>(c, group, asked);
+  if (reply.ok || !NO_HUB.includes(reply.problem.code)) return reply;
+  const known = await groupsOf(c);
+  return known.ok && known.value.includes(group) ? unreachable(group) : reply;
+}
+
+async function askRegion<T>(c: HubContext, group: GroupId, body: unknown): Promise<Reply<T>> {
+  // A machine without power refuses no connection, so asking it would take minutes.
+  const failed = c.env.handover.redirects > 0 ? null : await failedHubs(c, [group], [group]);
+  return failed && !failed.ok ? failed : askElsewhere<T>(c, group, {}, body);
+}
+
+async function readPage(
+  c: HubContext,
+  { group, cursor, since }: AskedPage,
+  feature?: BackupPart,
+): Promise<Reply<GroupPage>> {
+  const listed = await listKeys(c, group, { after: cursor });
+  if (!listed.ok) return listed;
+  const { keys, revision: listedAt, next_cursor } = listed.value;
+  // The keys are brought up to date after the proposals, so that they have the value of one that commits in between.
+  const pending = next_cursor === null ? await proposalsOf(c, group, "active") : null;
+  if (pending && !pending.ok) return pending;
+  const latest = pending ? await listKeys(c, group, { prefix: RESERVED, limit: 1 }) : listed;
+  if (!latest.ok) return latest;
+  const changed = await changesBetween(c, group, since ?? listedAt, latest.value.revision);
+  if (!changed.ok) return changed;
+  const { updates, revision } = changed.value;
+  const page = { updates: [...keys.map(updateOf), ...updates], revision, next_cursor };
+  if (!pending) return answered(page);
   const added = group === GLOBAL_GROUP ? await feature?.take(c) : undefined;
   if (added && !added.ok) return added;
-  const { revision, keys, versions, leased } = taken.value;
-  const saved = {
-    group,
-    revision,
-    taken_at: new Date().toISOString(),
-    keys: [...keys].sort(([a], [b]) => (a < b ? -1 : 1)).map(([key, value]) => ({ key, value: parseExactly(value) })),
-    leased_keys: leased.size,
-    proposals: pending.value.toReversed().map((proposal) => proposalBackup(proposal, versions)),
-    ...added?.value,
-  };
   const ends = await withRetries(() => endsHere(c));
-  return ends.ok ? answered({ saved, ends: ends.value }) : ends;
+  if (!ends.ok) return ends;
+  const proposals = pending.value.toReversed().map(proposalBackup);
+  const rest = { taken_at: new Date().toISOString(), proposals, ...added?.value, log_ends: ends.value };
+  return answered({ ...page, rest });
 }
 
 function tooLarge(groups: readonly GroupId[]): Reply<never> {
