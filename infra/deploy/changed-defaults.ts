@@ -1,7 +1,6 @@
 /** Names the new defaults that an update brings to one federation, because its callers may have relied on the old ones. */
 import type { Federation } from "../../hub-core/base/config/index.ts";
-import { hasUnusedSide } from "../../hub-core/catalog/routing/splits.ts";
-import type { Deployed } from "./changed-deployment.ts";
+import { type Deployed, hasUnusedSide } from "./changed-deployment.ts";
 
 type Running = Pick<Deployed, "versions" | "hasRequestHeaders" | "hasDefaultCache" | "withholds" | "active">;
 

@@ -8,7 +8,6 @@ import type { Health, ListedHub, RegistryStatus } from "../../client/answers.ts"
 import { fetchAsMpreg } from "../../client/user-agent.ts";
 import type { Splits } from "../../hub-core/base/config/hub-config.ts";
 import { type Federation, withoutPlaceholders } from "../../hub-core/base/config/index.ts";
-import { hasUnusedSide } from "../../hub-core/catalog/routing/splits.ts";
 import type { ActiveList, ActiveService } from "../../hub-core/services/active/answers.ts";
 import type { Declaration } from "../../hub-core/services/declaration/declaration.ts";
 import { servicesOf } from "../../hub-core/services/declaration/service-hosts.ts";
@@ -249,4 +248,11 @@ async function withholdsAt(url: string, token: RegionAddress["token"]): Promise<
     read<{ effective: { routing?: { splits?: Splits } } }>("/admin/config"),
   ]);
   return canaries.some(({ state }) => state === "stopped") || hasUnusedSide(effective?.routing?.splits ?? {});
+}
+
+/** True if an entry has a share of 0, or if the entries leave no share for other clusters. */
+export function hasUnusedSide(splits: Splits): boolean {
+  return Object.values(splits).some(
+    (arms) => arms.some(({ share }) => share === 0) || arms.reduce((sum, { share }) => sum + share, 0) > 0.99995,
+  );
 }

@@ -118,10 +118,6 @@ export function sidesOf(arms: readonly Arm[]): { readonly side: Side; readonly s
   return [...sides, rest].filter(({ share }) => share >= LEAST_SHARE);
 }
 
-export function hasUnusedSide(splits: Splits): boolean {
-  return Object.values(splits).some((arms) => sidesOf(arms).length <= arms.length);
-}
-
 /** True for the side of a running rollout. Its share limits the harm that it can do, so it takes no excess. */
 export function isOnTrial({ arms, arm }: Side): boolean {
   return arms[arm ?? -1]?.canary === "running";

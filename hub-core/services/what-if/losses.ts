@@ -8,7 +8,7 @@ import { namesAt, positionsOf } from "../../base/wire/causes.ts";
 import { armsOf } from "../../catalog/routing/index.ts";
 import { OVERFLOW_UP_TO } from "../../catalog/view/fullness.ts";
 import { serviceKey } from "../active/lease.ts";
-import { serversOf } from "../serving/serving.ts";
+import { type Server, serversOf } from "../serving/serving.ts";
 import { CatalogCopy } from "./copy.ts";
 import { flow, hidesLoad, offerKey } from "./flow.ts";
 import { MOST_EFFORT, Pace, READING, totalEffort } from "./pace.ts";
@@ -101,7 +101,6 @@ export class Losses {
     const ready = serversOf(state, subject.namespace, subject.service).filter(
       (one) => one.isHealthy && one.cluster.vouched,
     );
-    const healthy = ready.map(({ cluster }) => cluster);
     const serving = ready
       .filter(({ id, hold, isWithheld }) => hold !== "stopped" && !isWithheld && !former.includes(id))
       .map(({ cluster }) => cluster);
@@ -112,7 +111,7 @@ export class Losses {
       ...serving.map((one) => ({ loss: { kind: "cluster", name: one.record.clusterId }, lost: [one] }) as const),
     ];
     const total = losses.findLast(({ lost }) => lost.length === serving.length);
-    const stranding = total ? spotOf(subject, total, remainderText(healthy, former, total)) : null;
+    const stranding = total ? spotOf(subject, total, remainderText(ready, former, total)) : null;
     if (serving.every((cluster) => capacityOf(cluster) === Infinity)) return { spare, stranding, overload: null };
     // The loss of a region with one cluster is the loss of that cluster.
     const isAlone = ({ record }: ClusterView): boolean => regions.get(record.region)?.length === 1;
@@ -228,13 +227,11 @@ function spotOf(
 }
 
 /** Describes what remains of `healthy` after a loss of all clusters that serve. */
-function remainderText(healthy: readonly ClusterView[], former: readonly string[], { loss }: Loss): string {
-  const left = healthy.filter(
-    ({ record }) => loss.name !== (loss.kind === "region" ? record.region : record.clusterId),
-  );
-  if (left.some(({ record }) => former.includes(record.clusterId)))
-    return "only a former primary is left (see mpreg services readmit)";
-  return left.length > 0 ? "only a stopped version is left" : "no other cluster is left";
+function remainderText(healthy: readonly Server[], former: readonly string[], { loss }: Loss): string {
+  const left = healthy.filter(({ id, cluster }) => loss.name !== (loss.kind === "region" ? cluster.record.region : id));
+  if (left.some(({ id }) => former.includes(id))) return "only a former primary is left (see mpreg services readmit)";
+  if (left.length === 0) return "no other cluster is left";
+  return `only ${left.every(({ hold }) => hold === "stopped") ? "a stopped version" : "a version without a share"} is left`;
 }
 
 function capacityOf({ record }: ClusterView): number {

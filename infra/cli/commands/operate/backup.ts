@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { type Command, Option } from "commander";
 import type { Restored } from "../../../../client/answers.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
+import { isLarge } from "../../../../lib/group-parts.ts";
 import { callOk, type InputOf, nullOn, problemIn, type Target } from "../../../base/api.ts";
 import { CommandError, usageError } from "../../../base/errors.ts";
 import { inProject } from "../../../base/project-folder.ts";
@@ -22,7 +23,7 @@ import {
 } from "../../backup/documents.ts";
 import { groupInPages } from "../../backup/group-pages.ts";
 import { inRounds } from "../../backup/in-rounds.ts";
-import { isLarge, joinGroups, partsOf, type RestoreBody, WITH_PARTS } from "../../backup/parts.ts";
+import { joinGroups, partsOf, type RestoreBody, WITH_PARTS } from "../../backup/parts.ts";
 import type { Secret } from "../../backup/seal.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";

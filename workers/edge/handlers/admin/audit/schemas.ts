@@ -35,11 +35,9 @@ const auditEntrySchema = z
       .openapi({ description: "The token's subject. Null if it is unknown or authentication is off" }),
     role: z.enum(["viewer", "operator", "admin", "agent"]).nullable(),
     action: z.string(),
-    target: z
-      .string()
-      .openapi({
-        description: "The changed object. `(other targets)` marks an entry that only counts a flood of changes",
-      }),
+    target: z.string().openapi({
+      description: "The changed object. `(other targets)` marks an entry that only counts a flood of changes",
+    }),
     administrative: z.boolean().openapi({ description: "True if the change is kept for `monitoring.audit_retention`" }),
     reason: z
       .string()

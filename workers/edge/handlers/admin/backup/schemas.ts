@@ -215,11 +215,9 @@ const logEnds = z.record(z.string(), z.int().min(0)).optional();
 export const backupSchema = z
   .object({
     format: z.literal(FORMAT),
-    version: z
-      .literal([1, 2, 3])
-      .openapi({
-        description: "2 if the request named `sections`, and 3 for a `part`. Builds that would skip those refuse it",
-      }),
+    version: z.literal([1, 2, 3]).openapi({
+      description: "2 if the request named `sections`, and 3 for a `part`. Builds that would skip those refuse it",
+    }),
     federation: z.string(),
     federation_groups: z
       .array(groupName)
