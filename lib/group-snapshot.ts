@@ -30,6 +30,15 @@ interface Conditional {
 
 type Judged<Proposal> = Omit<Proposal, "expect"> & { expect?: { version: number; is_met: boolean } };
 
+interface Saved<Proposal> {
+  group: string;
+  revision: number;
+  taken_at: string;
+  keys: { key: string; value: unknown }[];
+  leased_keys: number;
+  proposals: Judged<Proposal>[];
+}
+
 export class GroupSnapshot {
   readonly #keys = new Map<string, KeyUpdate>();
   #revision = 0;
@@ -44,20 +53,25 @@ export class GroupSnapshot {
     return next_cursor === null ? null : { cursor: next_cursor, since: revision };
   }
 
-  /** Returns the fields of the group's backup that depend on its keys. */
-  saved<Proposal extends Conditional>(
-    proposals: readonly Proposal[],
-  ): { revision: number; keys: { key: string; value: unknown }[]; leased_keys: number; proposals: Judged<Proposal>[] } {
+  /** Returns the group's backup. Its checksum depends on the order of the fields, which is that of the API's schema. */
+  saved<Proposal extends Conditional, Rest extends { readonly taken_at: string }>(
+    group: string,
+    { taken_at, proposals, ...others }: Rest & { readonly proposals: readonly Proposal[] },
+  ): Saved<Proposal> & Omit<Rest, "taken_at" | "proposals"> {
     const kept = [...this.#keys.values()].filter(({ is_leased }) => !is_leased).sort(byKey);
+    const judged = proposals.map((proposal) => {
+      const { key, expect } = proposal;
+      const is_met = expect?.version === (this.#keys.get(key)?.version ?? 0);
+      return (expect ? { ...proposal, expect: { ...expect, is_met } } : proposal) as Judged<Proposal>;
+    });
     return {
+      group,
       revision: this.#revision,
+      taken_at,
       keys: kept.map(({ key, value }) => ({ key, value })),
       leased_keys: this.#keys.size - kept.length,
-      proposals: proposals.map(({ expect, ...proposal }) => {
-        if (!expect) return proposal;
-        const is_met = expect.version === (this.#keys.get((proposal as Conditional).key)?.version ?? 0);
-        return { ...proposal, expect: { version: expect.version, is_met } };
-      }),
+      proposals: judged,
+      ...(others as Omit<Rest, "taken_at" | "proposals">),
     };
   }
 }

@@ -132,7 +132,8 @@ test("AUDIT-4: a caller's repeated changes are aggregated into a few records wit
   const mine = entries("g");
   expect(mine).toHaveLength(NAMED_PER_WINDOW + 1);
   expect(mine.reduce((sum, entry) => sum + entry.count, 0)).toBe(200);
-  expect(mine[0]).toMatchObject({ count: 200 - NAMED_PER_WINDOW, target: OTHER_TARGETS, token_id: null });
+  expect(mine[0]).toMatchObject({ count: 181, target: OTHER_TARGETS, token_id: null });
+  expect(mine[1]).toMatchObject({ count: 4, target: "hits-15" });
   const unnamed = page("g", { target: "hits-49" });
   expect([unnamed.entries, (unnamed.ordinary_since ?? "") > (mine[0]?.last_at ?? "")]).toEqual([[], true]);
   world.run(WINDOW_MS);

@@ -32,8 +32,8 @@ async function readOnce(target: Target, group: string, empty: BackupDocument): P
     const page = await callOk(target, ({ admin }) => admin.backup.group.$post({ json }), { timeoutMs: PAGE_WITHIN_MS });
     position = snapshot.add(page);
     if (position !== null) continue;
-    const { log_ends, proposals, ...rest } = page.rest as NonNullable<typeof page.rest>;
-    const groups = [{ group, ...snapshot.saved(proposals), ...rest }] as unknown as BackupDocument["groups"];
+    const { log_ends, ...rest } = page.rest as NonNullable<typeof page.rest>;
+    const groups = [snapshot.saved(group, rest)] as unknown as BackupDocument["groups"];
     return { ...empty, groups, checksum: checksumOf(groups), log_ends };
   }
 }

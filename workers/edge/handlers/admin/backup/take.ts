@@ -112,8 +112,8 @@ async function takeGroup(
     if (!page.ok) return page;
     position = snapshot.add(page.value);
     if (!page.value.rest) continue;
-    const { log_ends: ends, proposals, ...rest } = page.value.rest;
-    return answered({ saved: { group, ...snapshot.saved(proposals), ...rest }, ends });
+    const { log_ends: ends, ...rest } = page.value.rest;
+    return answered({ saved: snapshot.saved(group, rest), ends });
   }
 }
 
