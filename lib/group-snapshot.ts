@@ -62,7 +62,7 @@ export class GroupSnapshot {
     const judged = proposals.map((proposal) => {
       const { key, expect } = proposal;
       const is_met = expect?.version === (this.#keys.get(key)?.version ?? 0);
-      return (expect ? { ...proposal, expect: { ...expect, is_met } } : proposal) as Judged<Proposal>;
+      return (expect ? { ...proposal, expect: { ...expect, is_met } } : proposal) as unknown as Judged<Proposal>;
     });
     return {
       group,

@@ -262,7 +262,7 @@ test("ROUTE-64: a stopped version replaces no drained cluster, and keeps none in
 test("ROUTE-64: the refusal and the list of sites say why a healthy stopped version does not help", async () => {
   await askEveryWay([isStopped, fails("b")], []);
   expect(await read("/api/route?service=web")).toMatchObject({
-    detail: expect.stringContaining("a version that a canary has stopped"),
+    detail: expect.stringContaining("has a stopped version"),
     explain: { candidates: [{ filtered_by: "stopped" }, { filtered_by: "health" }] },
   });
   expect(await read("/api/sites")).toMatchObject({ services: [{ state: "down" }] });

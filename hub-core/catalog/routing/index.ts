@@ -46,7 +46,8 @@ export {
   partOf,
   sidesOf,
   splitKey,
+  type WithheldBy,
   wholeSide,
 } from "./splits.ts";
 export { endpointDraw, type RouteTarget } from "./targets.ts";
-export { type WithheldBy, withheldBy, withheldIn } from "./withheld.ts";
+export { withheldBy, withheldIn } from "./withheld.ts";

@@ -7,8 +7,7 @@ import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import { ELIGIBLE, isFull, isInAbsoluteWindow, isWindowOpen } from "./admission.ts";
 import type { Candidate, CandidateTable } from "./candidate-table.ts";
 import { routingOf } from "./score.ts";
-import type { Side } from "./splits.ts";
-import { causeOf } from "./withheld.ts";
+import { causeOf, type Side } from "./splits.ts";
 
 /**
  * - `checked`: only a hub's check or probe speaks against the cluster. An operator may fail a heartbeat on purpose.

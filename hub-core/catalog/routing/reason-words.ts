@@ -11,7 +11,7 @@ const REMOVED: Readonly<Record<RuleName, string>> = {
   namespace: "is in another namespace",
   ...byLabel((name) => CLUSTER_LABELS[name].mismatch),
   tunnel: "has no address, and is reached only through a site or a public proxy",
-  stopped: "has a version that a canary has stopped",
+  stopped: "has a stopped version",
   no_share: "has a share of 0 in the traffic split",
   split: "serves another arm of the traffic split",
   standby: "is not the active cluster",

@@ -9,8 +9,8 @@ import { type CandidateTable, rowOf } from "./candidate-table.ts";
 import { applyFilters, type Filters, filtersKey, namedBy, releaseAt } from "./filters.ts";
 import { withLastResorts } from "./last-resorts.ts";
 import type { RouteQuestion } from "./question.ts";
-import { isOn, isOnTrial, isWhole, type Side, sidesOf } from "./splits.ts";
-import { findWithheld, ruleOf, type WithheldBy } from "./withheld.ts";
+import { isOn, isOnTrial, isWhole, type Side, sidesOf, type WithheldBy } from "./splits.ts";
+import { findWithheld, ruleOf } from "./withheld.ts";
 
 export type Constraints = Filters &
   Pick<RouteQuestion, "namespace" | "exclude" | "failed" | "side" | "active" | "lastResorts">;

@@ -79,7 +79,7 @@ export function isOn({ arms, arm }: Side, release: Release): boolean {
 }
 
 /** The index of the first arm that matches, or -1. */
-export function armOf(arms: readonly Arm[], release: Release): number {
+function armOf(arms: readonly Arm[], release: Release): number {
   return arms.findIndex(({ version, tags }) => {
     if (version !== null && !hasVersion(version, release.version)) return false;
     return tags.every((tag) => release.tags.includes(tag));
@@ -109,6 +109,19 @@ export function holdOf(arm: Arm | undefined, arms: readonly Arm[]): "stopped" | 
   // A rollout that has not recorded which versions it replaced has replaced all others.
   const hasLost = arm ? isReplaced(arm) : arms[0]?.canary === "promoted" && !arms.some(isReplaced);
   return hasLost ? "replaced" : null;
+}
+
+/** Why a version may be withheld, from better to worse. A cluster is `unlisted` if it matches no arm of a split whose shares add up to 1. */
+export const CAUSES = [null, "unlisted", "no_share", "stopped"] as const;
+export type WithheldBy = NonNullable<(typeof CAUSES)[number]>;
+
+export function causeOf(arms: readonly Arm[], release: Release): WithheldBy | null {
+  const arm = arms[armOf(arms, release)];
+  if (arm?.canary === "stopped") return "stopped";
+  // A version that a rollout has replaced has worked until then, so it may serve while its successor is down.
+  if (arm) return arm.share === 0 && arm.canary === undefined ? "no_share" : null;
+  const isConfigured = arms.every(({ canary }) => canary === undefined);
+  return isConfigured && sidesOf(arms).every(({ side }) => side.arm !== null) ? "unlisted" : null;
 }
 
 /** The sides that have clients, with their shares. */

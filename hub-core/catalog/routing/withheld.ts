@@ -8,19 +8,7 @@ import type { ClusterSource } from "../../base/machine/catalog-view.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { type Candidate, listCandidates, type TableName } from "./candidate-table.ts";
 import { applyFilters, type Filters, namedBy, readTraits } from "./filters.ts";
-import { armOf, armsOf, type Release, sidesOf } from "./splits.ts";
-
-/** From better to worse. A cluster is `unlisted` if it matches no arm of a split whose shares add up to 1. */
-const CAUSES = [null, "unlisted", "no_share", "stopped"] as const;
-export type WithheldBy = NonNullable<(typeof CAUSES)[number]>;
-
-export function causeOf(arms: readonly Arm[], release: Release): WithheldBy | null {
-  const arm = arms[armOf(arms, release)];
-  if (arm?.canary === "stopped") return "stopped";
-  // A version that a canary has replaced has worked until then, so it may stand in for its successor (CANARY-9).
-  if (arm) return arm.share === 0 && !arm.canary ? "no_share" : null;
-  return arms.some(({ canary }) => canary) || sidesOf(arms).some(({ side }) => side.arm === null) ? null : "unlisted";
-}
+import { armsOf, CAUSES, causeOf, type Release, type WithheldBy } from "./splits.ts";
 
 /** Returns why each of the releases is withheld from a request, or null. `fits` must not depend on a cluster's state. */
 export function findWithheld(

@@ -235,7 +235,7 @@ test("CANARY-7: a stopped version stays without clients during the next canary, 
   lab.stop("west");
   expect(answerOf(lab.start("9f3c2ab")).barred_versions).toEqual(["2"]);
   expect(lab.routed()).toBe("20 web-1");
-  expect(() => lab.routed("west", ["web-1"])).toThrow("a canary has stopped");
+  expect(() => lab.routed("west", ["web-1"])).toThrow("has a stopped version");
   lab.register("9f3c2ab", "web-3");
   expect(lab.routed()).toBe("18 web-1, 2 web-3");
 });

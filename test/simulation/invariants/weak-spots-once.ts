@@ -4,7 +4,7 @@ import type { Splits } from "../../../hub-core/base/config/hub-config.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
 import { armsOf } from "../../../hub-core/catalog/routing/index.ts";
-import { causeOf } from "../../../hub-core/catalog/routing/withheld.ts";
+import { causeOf } from "../../../hub-core/catalog/routing/splits.ts";
 import { Violation } from "../failure.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
