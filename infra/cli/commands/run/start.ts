@@ -1,4 +1,5 @@
 /** `mpreg start`: the whole federation on this machine. */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, truncateSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -7,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import type { FederationCluster } from "../../../../hub-core/base/config/index.ts";
 import { MAX_PROXY_PROCESSES } from "../../../../hub-core/base/config/proxy-limits.ts";
+import { outgoingCallsOf } from "../../../../lib/outgoing-calls.ts";
 import { CommandError, EXIT } from "../../../base/errors.ts";
 import { DEFAULT_TOPOLOGY, programFile } from "../../../base/layout.ts";
 import { RegionUnhealthy } from "../../../base/rollout/region-health.ts";
@@ -93,6 +95,11 @@ async function start(options: StartOptions): Promise<void> {
   });
   if (codeUpdateDelayMs > 0 && platformLimits === "off")
     throw new CommandError("--code-update-delay needs --platform-limits on or strict", EXIT.usage);
+  try {
+    outgoingCallsOf(process.env.MPREG_OUTGOING_CALLS, "loopback");
+  } catch (error) {
+    throw new CommandError((error as RangeError).message, EXIT.usage);
+  }
   const began = Date.now();
   try {
     const { clusters } = await loadTopology(topologyFile);
