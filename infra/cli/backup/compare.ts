@@ -31,7 +31,7 @@ const GLOBAL = "global";
 /** Prefix of federation decisions, which hubs copy from the global group to the other groups. */
 const DECIDED = "mpreg/";
 /** A restore raises the epochs in these keys, and the hubs go on changing them. */
-const ACTIVE = "mpreg/active/";
+export const ACTIVE = "mpreg/active/";
 const REVOKED = "mpreg/revoked/";
 /** Hubs vote when half of a ballot's time has passed, so one that ends this soon may be decided during a drill. */
 const SOON_MS = 600_000;

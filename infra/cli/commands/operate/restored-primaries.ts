@@ -1,6 +1,6 @@
 /** A backup cannot know of a later promotion, so the cluster that it activates may be a former primary. */
-import { ACTIVE_PREFIX, savedDecisionSchema } from "../../../../hub-core/services/active/decision.ts";
 import type { Target } from "../../../base/api.ts";
+import { ACTIVE } from "../../backup/compare.ts";
 import type { BackupDocument } from "../../backup/documents.ts";
 import { lookUp } from "../look-up.ts";
 
@@ -12,9 +12,7 @@ export async function doubtfulPrimaries(documents: AsyncIterable<BackupDocument>
       for (const { declaration } of declarations)
         for (const service of declaration.services.filter(({ promotion }) => promotion)) {
           const name = `${declaration.namespace}/${service.name}`;
-          const decision = savedDecisionSchema.safeParse(
-            keys.find(({ key }) => key === ACTIVE_PREFIX + name)?.value,
-          ).data;
+          const decision = keys.find(({ key }) => key === ACTIVE + name)?.value as { cluster_id?: string } | undefined;
           if (decision?.cluster_id) saved.set(name, decision.cluster_id);
         }
   if (saved.size === 0) return [];
