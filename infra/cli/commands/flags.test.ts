@@ -46,7 +46,7 @@ test("--priority keeps the rest of a file's metadata", () => {
 });
 
 test("a capacity with separators is refused, because a comma also separates services", () => {
-  const flags = { id: "c", endpoint: ["http://c"], healthInterval: "1000" };
+  const flags = { id: "c", endpoint: ["http://c"], healthInterval: "1000ms" };
   expect(() => fromFlags({ ...flags, service: ["web,orders:1,500"] })).toThrow("without separators, as :1500");
 });
 
@@ -56,7 +56,7 @@ test("`register --health-interval` alone is sent without a timeout", () => {
     endpoint: ["http://c"],
     service: ["web"],
     healthUrl: "http://c/health",
-    healthInterval: "1000",
+    healthInterval: "1000ms",
   };
   expect(fromFlags(flags).health_check).toEqual({ url: "http://c/health", interval_ms: 1_000 });
 });
