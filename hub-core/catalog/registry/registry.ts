@@ -665,14 +665,13 @@ export class Registry {
     }
     // A lean hub may never get the next owner's record, and a withdrawn one must not count against a spare.
     const mayWait = !this.outlines.lacksDetails && !this.#spares.isUndecided;
+    if (body?.kind === "cluster" && !this.#catalog.claims.winner(body.clusterId)) this.#recovery.clusterArrived(now);
     if (isClusterKey(key)) this.#earlyWithdrawals.changed(origin, key, body, now, mayWait);
     else if (key === recordKeys.stateGraves) this.confirmations.receive(origin, body, now);
     else (isStateKey(key) ? this.#o.states : this.#catalog).changed(origin, key, body, now);
     if (key === recordKeys.hub && body) this.outlines.hubChanged(origin, now);
     if (key === recordKeys.regions) this.regions.received(body);
-    const { tier, parent } = this.#o.self;
-    if (body?.kind === "compaction" && body.upTo === 0 && origin === parent && tier === "local")
-      this.#recovery.parentRecovers(body.from, now);
+    if (body?.kind === "compaction" && body.upTo === 0) this.#noteRecovery(origin, body.from, now);
     if (body?.kind === "compaction") this.#spares.compacted(origin);
     if (isClusterKey(key) || isStateKey(key)) this.#spares.changed(origin, key);
     if (!isClusterKey(key)) return;
@@ -682,6 +681,14 @@ export class Registry {
     if (body?.kind !== "cluster") return;
     this.absences.holds(body.usedSince);
     if (origin !== this.#o.self.hubId) this.#writes.recordArrived(body.clusterId, origin, now);
+  }
+
+  #noteRecovery(origin: HubId, firstSeq: number, now: Millis): void {
+    const { hubId, tier, parent, region } = this.#o.self;
+    const isParent = origin === parent && tier === "local";
+    const hub = this.#catalog.hub(origin);
+    if (isParent || (origin !== hubId && hub?.region === region && hub.tier !== "local"))
+      this.#recovery.neighbourRecovers(firstSeq, isParent, now);
   }
 
   /** Until its update, a hub has forwarded this hub's records without the fields that it did not know. */

@@ -41,7 +41,9 @@ export class Adoption {
   waiting = 0;
   readonly #o: Options;
   /** The hubs with new storage. Their records below the number `firstSeq` are from the lost one. */
-  readonly #emptied = new Map<HubId, { readonly firstSeq: number; readonly dueAt: Millis }>();
+  readonly #emptied = new Map<HubId, { readonly firstSeq: number; readonly since: Millis }>();
+  /** When this hub last saw each regional or global hub restart. */
+  readonly #restartedAt = new Map<HubId, Millis>();
   /** Every step of an adoption asks about all remaining clusters, and parsing their URLs is slow. */
   readonly #checkable = new WeakMap<ClusterRecord, boolean>();
   #seenCatalog = 0;
@@ -66,17 +68,19 @@ export class Adoption {
   }
 
   /**
-   * Call before a hub's record enters the catalog. If a local hub loses its storage while its whole region restarts, only
-   * the other regions still have its clusters, and it has no link over which it could fetch them (REG-107).
+   * Call before a hub's record enters the catalog. If a hub loses its storage while its whole region restarts, only
+   * the other regions still have its clusters. Its neighbours take its new log for the whole one (REG-107).
    */
   noteStorage(hubId: HubId, { replica, startedAt }: HubRecord, now: Millis): void {
     const { self, catalog, store } = this.#o;
     const hub = catalog.hub(hubId);
-    if (self.tier === "local" || hub?.tier !== "local" || hub.parent === self.hubId) return;
-    if (!hub.record?.replica || !replica || hub.record.replica === replica) return;
+    if (self.tier === "local" || !hub?.record) return;
+    if (hub.tier !== "local" && hub.record.startedAt !== startedAt) this.#restartedAt.set(hubId, now);
+    if (hub.tier === "local" ? hub.parent === self.hubId : hub.region === self.region) return;
+    if (!hub.record.replica || !replica || hub.record.replica === replica) return;
     // After a second start on the new storage, the hub's numbers lie below the time of that start.
     const firstSeq = Math.min(numberAt(startedAt), store.newest(hubId, recordKeys.hub)?.seq ?? 0);
-    this.#emptied.set(hubId, { firstSeq, dueAt: now + RECOVERY_MS });
+    this.#emptied.set(hubId, { firstSeq, since: now });
   }
 
   /** Call after every catalog change. Returns quickly if no hub, and no cluster that must move, has changed. */
@@ -153,16 +157,25 @@ export class Adoption {
       for (const [isEarly, ids] of groups)
         yield { owner, ids, isEarly, dueAt: catalog.silentSince(hubId) + (isEarly ? 0 : graceMs) };
     }
-    for (const [hubId, { firstSeq, dueAt }] of this.#emptied) {
+    for (const [hubId, { firstSeq, since }] of this.#emptied) {
       const isLost = (id: ClusterId): boolean =>
         catalog.claims.winner(id)?.origin === hubId &&
         (store.newest(hubId, recordKeys.cluster(id))?.seq ?? 0) < firstSeq;
       const [owner, ids] = [catalog.hub(hubId), catalog.claims.ownedBy(hubId).filter(isLost)];
       if (!owner || ids.length === 0) this.#emptied.delete(hubId);
-      else if (!catalog.directory.isGone(hubId) || !succession.decidesFor(owner)) yield { owner, ids, dueAt };
+      else if (!catalog.directory.isGone(hubId) || !succession.decidesFor(owner)) {
+        if (this.#hasRestartedNeighbour(owner, since)) yield { owner, ids, dueAt: since };
+        else if (owner.tier === "local") yield { owner, ids, dueAt: since + RECOVERY_MS };
+      }
     }
     const owner = draining() && catalog.claims.ownedBy(self.hubId).length > 0 && catalog.hub(self.hubId);
     if (owner) yield { owner, ids: catalog.claims.ownedBy(self.hubId), dueAt: 0 };
+  }
+
+  /** A neighbour that has restarted at about the same time has lost its copy of the log, so waiting would not help. */
+  #hasRestartedNeighbour({ hubId, region }: HubView, since: Millis): boolean {
+    const isNeighbour = (other: HubId): boolean => other !== hubId && this.#o.catalog.hub(other)?.region === region;
+    return this.#restartedAt.entries().some(([other, at]) => Math.abs(at - since) < RECOVERY_MS && isNeighbour(other));
   }
 
   /**

@@ -24,6 +24,10 @@ const GATHER_MS = 500;
 const CORRECTED_WITHIN_MS: DurationMs = 10_000;
 /** Peers may have no record to send, so the wait for the first batch is short. */
 const FIRST_BATCH_WITHIN_MS: DurationMs = 10_000;
+/** Other regions return the clusters of a region that has lost its storage, and pause for less than this (REG-107). */
+const RETURN_PAUSE_MS: DurationMs = 1_500;
+/** New registrations must not prolong the wait for ever. */
+const LONGEST_RETURN_MS: DurationMs = 15_000;
 /** A hub whose storage is this much older than its parent's did not lose it in the same event. */
 const SAME_LOSS_MS: DurationMs = 300_000;
 /**
@@ -42,6 +46,8 @@ export class LogRecovery {
   /** Null until the first recovery of this run begins. */
   #firstBatchBy: Millis | null = null;
   #startAt: Millis = Number.POSITIVE_INFINITY;
+  /** The wait for the clusters that other regions return. Null until a sign of lost storage. */
+  #return: { readonly since: Millis; until: Millis } | null = null;
   #isAsking = false;
   /** Whether a peer has sent its whole copy of the lost log. */
   #isAnswered = false;
@@ -64,12 +70,24 @@ export class LogRecovery {
   }
 
   /**
-   * Called when the parent has begun to recover its log. If a whole region has lost its storage, no peer of a local hub
-   * shows that its log is lost, and other regions would keep that log's clusters. The parent's first sequence number tells
+   * Called when a regional or global hub of this region has begun to recover its log. If a whole region has lost its storage, no peer of a local hub
+   * shows that its log is lost, and other regions would keep that log's clusters. That hub's first sequence number tells
    * when its storage began, and is 0 if that is unknown.
    */
-  parentRecovers(firstSeq: number, now: Millis): void {
-    if (firstSeq > 0 && firstSeq < numberAt(this.#o.firstStartedAt + SAME_LOSS_MS)) this.mistaken(now);
+  neighbourRecovers(firstSeq: number, isParent: boolean, now: Millis): void {
+    if (firstSeq <= 0 || firstSeq >= numberAt(this.#o.firstStartedAt + SAME_LOSS_MS)) return;
+    this.#awaitReturn(now);
+    if (isParent) this.mistaken(now);
+  }
+
+  /** Call when a cluster enters the catalog. */
+  clusterArrived(now: Millis): void {
+    if (this.#return && now < this.#return.until)
+      this.#return.until = Math.min(now + RETURN_PAUSE_MS, this.#return.since + LONGEST_RETURN_MS);
+  }
+
+  #awaitReturn(now: Millis): void {
+    this.#return ??= { since: now, until: now + RETURN_PAUSE_MS };
   }
 
   /** Until this time, a cluster that is missing may be about to return from the lost log, with its drain. */
@@ -77,8 +95,9 @@ export class LogRecovery {
     return this.#echoes.size > 0 ? this.#dueAt : this.#expectedUntil;
   }
 
-  /** True from the start of the first recovery until its first batch is restored or overdue. */
+  /** True from the start of the first recovery until its first batch is restored or overdue, and while clusters return. */
   awaitsRecords(now: Millis): boolean {
+    if (this.#return && now < this.#return.until) return true;
     return this.#firstBatchBy === null ? this.#vouchAt === START_AT_NEXT_TICK : now < this.#firstBatchBy;
   }
 
@@ -124,6 +143,7 @@ export class LogRecovery {
     if (this.#vouchAt === START_AT_NEXT_TICK || wasInterrupted) {
       this.#expectedUntil = now + FIRST_BATCH_WITHIN_MS;
       this.#firstBatchBy ??= this.#expectedUntil;
+      this.#awaitReturn(now);
       this.#isAnswered = false;
       this.#o.compaction.hold(ctx);
       this.#setAsking(true, now + recoveryMs);
