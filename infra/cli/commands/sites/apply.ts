@@ -27,8 +27,9 @@ import { firstOf } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
 import { movesTable } from "../consequences-text.ts";
+import { awaitSpread } from "../spread.ts";
 import { guardApply, strandedLines } from "./apply-guard.ts";
-import { failoverWarnings } from "./changed-fields.ts";
+import { becomesSingleActive, failoverWarnings } from "./changed-fields.ts";
 import { changeLines } from "./changes-text.ts";
 import { receiversAt, warnOfMissingReceivers } from "./missing-receivers.ts";
 import { type ReceiptOptions, withReceipts } from "./receipts.ts";
@@ -100,6 +101,7 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
   await guardUnlessRefused(target, preview, options, advice);
   const applied = await applyDeclaration(target, declaration, { ...options, source: file });
   report(applied, options);
+  await awaitSingleActive(target, applied, options);
   warnOfMissingReceivers(await receiversAt(target), declaration.notifications?.length ? applied.namespace : undefined);
   const hostsWith = (delivery: string): string[] =>
     declaration.sites?.flatMap((site) => ((site.delivery ?? "proxy") === delivery ? publicHosts(site.hosts) : [])) ??
@@ -112,6 +114,11 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
     progress(
       `note: at the last deployment from this folder, the site script did not have ${undeployed.join(", ")}. To attach new hosts, run mpreg deploy${typed === undefined ? "" : " FEDERATION-FILE --sites-only --sites SITES-FILE…"}`,
     );
+}
+
+/** An edge with an earlier catalog still sends writes to the standbys. */
+async function awaitSingleActive(target: Target, { changes }: Applied, { dryRun }: ChangeOptions): Promise<void> {
+  if (!dryRun && changes.some(becomesSingleActive)) await awaitSpread(target);
 }
 
 /** `mpreg init` writes no sites file into a folder that has a federation file. */
@@ -199,6 +206,7 @@ async function rollBack(options: RollbackOptions): Promise<void> {
     withReceipts(options, (seen) => send(seen, { take_over })),
   );
   report(applied, options);
+  await awaitSingleActive(target, applied, options);
 }
 
 function once(preview: Preview): Preview {

@@ -59,12 +59,16 @@ export function failoverLosses({ action, kind, name, fields }: Change): string[]
     : [];
 }
 
-export function failoverWarnings(change: Change): string[] {
-  const { action, kind, name, fields } = change;
-  const becomesSingle =
+export function becomesSingleActive({ action, kind, fields }: Change): boolean {
+  return (
     action === "change" &&
     kind === "service" &&
-    fields.some(({ field, to }) => field === "failover" && to === "single_active");
+    fields.some(({ field, to }) => field === "failover" && to === "single_active")
+  );
+}
+
+export function failoverWarnings(change: Change): string[] {
+  const { name } = change;
   const open = `open WebSockets and streams of ${name} stay with their clusters, also in later changes. Restart the application on each cluster to close them`;
-  return (becomesSingle ? [open] : failoverLosses(change)).map((line) => `warning: ${line}`);
+  return (becomesSingleActive(change) ? [open] : failoverLosses(change)).map((line) => `warning: ${line}`);
 }
