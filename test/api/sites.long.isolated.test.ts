@@ -201,6 +201,12 @@ test("ACTIVE-14: a prediction refuses a former primary, and an explanation names
   const { candidates } = explain as { candidates: { cluster_id: string; filtered_by?: string }[] };
   const rules = Object.fromEntries(candidates.map(({ cluster_id, filtered_by }) => [cluster_id, filtered_by]));
   expect(rules).toEqual({ a: "former_primary", c: "standby" });
+  expect(await send(edge, "/api/route?service=web&lat=0&lon=0&explain=1&exclude=b")).toMatchObject({
+    code: "no_eligible_cluster",
+    explain: {
+      candidates: expect.arrayContaining([{ cluster_id: "a", eligible: false, filtered_by: "former_primary" }]),
+    },
+  });
 });
 
 test("SITE-11: a restore that would serve a standby writes nothing, and a new federation remembers removed standbys", async () => {

@@ -6,6 +6,7 @@ export { type CallerReport, CallerVotes } from "./caller-votes.ts";
 export { type Candidate, listCandidates, rowOf } from "./candidate-table.ts";
 export { choicesOf } from "./choices.ts";
 export { EVIDENCE_KINDS, EVIDENCE_MS, MAX_PATHS } from "./evidence.ts";
+export type { Explanation } from "./explain.ts";
 export { applyFilters, readTraits } from "./filters.ts";
 export { findObstacles, type Obstacle } from "./first-choices.ts";
 export { failsOnlyChecks } from "./last-resorts.ts";

@@ -1,8 +1,9 @@
 import { isShed } from "../../../../../hub-core/base/load/priorities.ts";
 import { beyondToken, covers, type Namespaces } from "../../../../../hub-core/base/namespaces.ts";
 import { answered, type Refusal } from "../../../../../hub-core/base/problem.ts";
-import { DEFAULT_NAMESPACE, type DurationMs } from "../../../../../hub-core/base/types.ts";
+import { type ClusterId, DEFAULT_NAMESPACE, type DurationMs } from "../../../../../hub-core/base/types.ts";
 import {
+  type Explanation,
   NO_ACTIVE_CLUSTER,
   noActiveCluster,
   type RouteQuestion,
@@ -113,21 +114,35 @@ async function leasedDecision(
   const lease = await leases.wait(question);
   if (!lease) return noActiveCluster(question.service);
   const reply = await decide({ ...question, active: lease.cluster_id });
+  if (!reply.ok) {
+    const { problem } = reply;
+    const named = withFormerPrimaries(problem.extra?.explain as Explanation | undefined, former);
+    return named ? { ...reply, problem: { ...problem, extra: { ...problem.extra, ...named } } } : reply;
+  }
   // Another region's edge has answered under its own lease.
-  if (!reply.ok || reply.value.active) return reply;
+  if (reply.value.active) return reply;
   const { cluster_id, epoch, valid_ms, is_changing, is_planned = false } = lease;
   const { chosen, selection, explain } = reply.value;
-  const candidates = explain?.candidates.map((each) =>
-    each.filtered_by === "standby" && former?.includes(each.cluster_id)
-      ? { ...each, filtered_by: "former_primary" as const }
-      : each,
-  );
   return answered({
     ...reply.value,
-    ...(explain && candidates && { explain: { rules: explain.rules, candidates } }),
+    ...withFormerPrimaries(explain, former),
     // A copy, because the direct path reuses the text of decisions that share `chosen`.
     chosen: { ...chosen },
     selection: { ...selection, reason: `${cluster_id} is the active cluster, in epoch ${epoch}` },
     active: { epoch, valid_ms, is_changing, is_planned, renew_ms: leases.keeper.renewMs },
   });
+}
+
+/** The router knows only which cluster is active, so it calls all others standbys. */
+function withFormerPrimaries(
+  explain: Explanation | undefined,
+  former: readonly ClusterId[] | null | undefined,
+): { readonly explain: Explanation } | null {
+  if (!explain || !former?.length) return null;
+  const candidates = explain.candidates.map((each) =>
+    each.filtered_by === "standby" && former.includes(each.cluster_id)
+      ? { ...each, filtered_by: "former_primary" as const }
+      : each,
+  );
+  return { explain: { rules: explain.rules, candidates } };
 }
