@@ -447,8 +447,12 @@ export class Registry {
 
   #markMoving(request: RegistryRequest, reply: Reply, now: Millis): Reply {
     if (reply.ok || reply.problem.code !== "cluster_unknown" || !("clusterId" in request)) return reply;
-    if (!isChangingOwner(request.clusterId, this.#o, now)) return reply;
-    return refused(404, "cluster_unknown", reply.problem.detail, { changing_owner: true });
+    const { detail, extra } = reply.problem;
+    if (isChangingOwner(request.clusterId, this.#o, now))
+      return refused(404, "cluster_unknown", detail, { changing_owner: true });
+    // The edge may have given the registration to another region when its target did not answer (REG-174).
+    const to = this.#writes.sentTo(request.clusterId, now);
+    return to === undefined ? reply : refused(404, "cluster_unknown", detail, { ...extra, redirected_to: to });
   }
 
   request(request: RegistryRequest, ctx: Context): Reply {

@@ -4,14 +4,16 @@
  * or remembers where it has sent it.
  */
 import { type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
-import type { ClusterId, HubId } from "../../../hub-core/base/types.ts";
+import type { ClusterId, DurationMs, HubId } from "../../../hub-core/base/types.ts";
 import type { HubContext } from "./context.ts";
 import { reading } from "./forward.ts";
 import type { Asked } from "./hubs.ts";
-import { isGone } from "./members.ts";
+import { isGone, membersElsewhere } from "./members.ts";
 import { hasCode, outcomeOf } from "./outcome.ts";
 import type { Round } from "./round.ts";
 import { answeredBy, followed, redirectOf, sendTo } from "./send.ts";
+
+const ELSEWHERE_MS: DurationMs = 3_000;
 
 /** Returns the round's reply, unless that denies a cluster which another hub of this edge knows, or may know. */
 export function checkDenial({ c, question, options, final }: Round, reply: Reply): Reply | Promise<Reply> {
@@ -19,19 +21,49 @@ export function checkDenial({ c, question, options, final }: Round, reply: Reply
   if (!isDenial || !final || !("clusterId" in question) || !question.clusterId || c.env.addressed !== null)
     return reply;
   const [clusterId, denier] = [question.clusterId, final.asked.hubId];
-  return askOthers(c, clusterId, denier).then(async (others) => {
+  const { hosted } = c.env.deployment;
+  const askOwner = async (others: readonly Asked<"cluster-get">[]): Promise<Reply | null> => {
     for (const other of others) {
       const owner = ownerIn(other);
       if (owner === null || owner === denier) continue;
       // Only the owner's answer counts, because the other hub may just have missed a removal.
       const redirect = refused(421, "redirect", `Ask ${owner}.`, { hub_id: owner, region: "" });
-      const asked = await followed(c, question, { hubId: other.hubId, reply: redirect }, options);
+      // A hub of this edge may have to decide in place of the owner.
+      const hubId = [other.hubId, denier].find((hub) => hosted.includes(hub)) ?? hosted[0] ?? denier;
+      const asked = await followed(c, question, { hubId, reply: redirect }, options);
       if (!hasCode(asked.reply, "cluster_unknown")) return answeredBy(c, asked);
     }
-    const unheard = others.filter((other) => ["silent", "busy"].includes(outcomeOf(other.reply)));
-    const [awaited] = unheard.length > 0 ? await withoutGone(c, denier, unheard) : [];
+    return null;
+  };
+  return askOthers(c, clusterId, denier).then(async (here) => {
+    const known = await askOwner(here);
+    if (known) return known;
+    const targets = [reply, ...here.map((other) => other.reply)].flatMap((each) => targetIn(each) ?? []);
+    const elsewhere = targets.length > 0 ? await askOtherRegions(c, clusterId, denier) : [];
+    const knownElsewhere = await askOwner(elsewhere);
+    if (knownElsewhere) return knownElsewhere;
+    const unheard = [...here, ...elsewhere].filter((other) => ["silent", "busy"].includes(outcomeOf(other.reply)));
+    // A target that counts as failed may only be slow. Hubs remember a redirect for so short a time that waiting is safe.
+    const awaited =
+      unheard.find(({ hubId }) => targets.includes(hubId)) ??
+      (unheard.length > 0 ? await withoutGone(c, denier, unheard) : [])[0];
     return awaited ? cannotKnow(clusterId, denier, awaited.hubId) : reply;
   });
+}
+
+/** Returns where the hub has redirected a registration, if it has not received the cluster's record since. */
+function targetIn(reply: Reply): HubId | null {
+  const to = reply.ok ? null : reply.problem.extra?.redirected_to;
+  return typeof to === "string" ? to : redirectOf(reply);
+}
+
+/** If the target of a redirect has been silent, the edge has given the registration to one of these hubs. */
+async function askOtherRegions(c: HubContext, clusterId: ClusterId, denier: HubId): Promise<Asked<"cluster-get">[]> {
+  const hubs: HubId[] = [];
+  for await (const hub of membersElsewhere(c.env.deployment, c.env.hubs)) hubs.push(hub);
+  const options = { instead: reading(c, `/api/clusters/${encodeURIComponent(clusterId)}`), withinMs: ELSEWHERE_MS };
+  const ask = (hub: HubId) => sendTo<"cluster-get">(c, hub, { kind: "cluster-get", clusterId }, options);
+  return Promise.all(hubs.filter((hub) => hub !== denier).map(ask));
 }
 
 /** A lean hub gets registrations only from a full one. */

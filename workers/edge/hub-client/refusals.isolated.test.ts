@@ -96,3 +96,9 @@ test("REG-173: a hub that has been silent gets no write until it answers a read,
   for (const doubts of [first, second]) await hubs.ask({ kind: "cluster-drain", clusterId: "c" }, undefined, doubts);
   expect([asked, first.length, second.length]).toEqual([["cluster-drain", "health"], 1, 0]);
 });
+
+test("REG-174: a drain finds the region that took a registration whose first target was silent", async () => {
+  const astray = refused(404, "cluster_unknown", "", { redirected_to: "local-eu" });
+  world.says = (hub) => (hub === "regional-eu" ? answered({ hub_id: hub }) : hub === "local-us" ? astray : unknown);
+  expect(await answerOf("POST", "/c/drain")).toMatchObject({ status: 200, by: "regional-eu" });
+});

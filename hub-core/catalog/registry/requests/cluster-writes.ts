@@ -86,6 +86,11 @@ export class ClusterWrites {
     if (this.#redirects.find(id, now) === origin) this.#redirects.forget(id);
   }
 
+  /** Names the target of a registration whose record has not arrived yet, even if that hub is gone. */
+  sentTo(id: ClusterId, now: Millis): HubId | undefined {
+    return this.#redirects.find(id, now);
+  }
+
   /** Returns the redirect of a registration whose record has not arrived yet. A tombstone of the id may be older. */
   whereSent(id: ClusterId, now: Millis): Refusal | undefined {
     const { catalog } = this.#o;
