@@ -264,7 +264,7 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
       await mpreg("dns", "pause");
       await deliver("proxy");
       await Promise.all([serves(ashburn, host), serves(singapore, host)]);
-      await mpreg("dns", "resume");
+      await mpreg("dns", "resume", "--yes");
       await publishes(ashburn, singapore);
       await deliver("dns");
       await publishes(old);

@@ -110,7 +110,7 @@ test("NOTIFY-2: the loss of either region is reported once by the other, also wi
 });
 
 test("NOTIFY-3: a drain causes no message, and a failure is reported after refusals and a restart", async () => {
-  await mpreg(0, "clusters", "drain", "web-a");
+  await mpreg(0, "clusters", "drain", "web-a", "--yes");
   await mpreg(0, "clusters", "undrain", "web-a");
   expect(receivers.received).toEqual([]);
   receivers.refuses = "limited";
