@@ -39,7 +39,7 @@ export function checkDenial({ c, question, options, final }: Round, reply: Reply
     const known = await askOwner(here);
     if (known) return known;
     const targets = [reply, ...here.map((other) => other.reply)].flatMap((each) => targetIn(each) ?? []);
-    const elsewhere = targets.length > 0 ? await askOtherRegions(c, clusterId, denier) : [];
+    const elsewhere = targets.length > 0 ? await askOtherRegions(c, clusterId, denier, targets) : [];
     const knownElsewhere = await askOwner(elsewhere);
     if (knownElsewhere) return knownElsewhere;
     const unheard = [...here, ...elsewhere].filter((other) => ["silent", "busy"].includes(outcomeOf(other.reply)));
@@ -57,13 +57,18 @@ function targetIn(reply: Reply): HubId | null {
   return typeof to === "string" ? to : redirectOf(reply);
 }
 
-/** If the target of a redirect has been silent, the edge has given the registration to one of these hubs. */
-async function askOtherRegions(c: HubContext, clusterId: ClusterId, denier: HubId): Promise<Asked<"cluster-get">[]> {
-  const hubs: HubId[] = [];
-  for await (const hub of membersElsewhere(c.env.deployment, c.env.hubs)) hubs.push(hub);
+/** Asks the targets of redirects, and the hubs to which the edge gives a registration if its target is silent. */
+async function askOtherRegions(
+  c: HubContext,
+  clusterId: ClusterId,
+  denier: HubId,
+  targets: readonly HubId[],
+): Promise<Asked<"cluster-get">[]> {
+  const hubs = new Set(targets.filter((hub) => !c.env.deployment.hosted.includes(hub)));
+  for await (const hub of membersElsewhere(c.env.deployment, c.env.hubs)) hubs.add(hub);
   const options = { instead: reading(c, `/api/clusters/${encodeURIComponent(clusterId)}`), withinMs: ELSEWHERE_MS };
   const ask = (hub: HubId) => sendTo<"cluster-get">(c, hub, { kind: "cluster-get", clusterId }, options);
-  return Promise.all(hubs.filter((hub) => hub !== denier).map(ask));
+  return Promise.all([...hubs].filter((hub) => hub !== denier).map(ask));
 }
 
 /** A lean hub gets registrations only from a full one. */
