@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { ActiveService } from "../../hub-core/services/active/answers.ts";
 import { changedDefaults } from "./changed-defaults.ts";
-import { hasDefaultCache } from "./changed-deployment.ts";
+import { hasCheckWithoutSite, hasDefaultCache } from "./changed-deployment.ts";
 import { deployable } from "./deployable.ts";
 
 const FEDERATION = `federation: { name: one }
@@ -91,4 +91,15 @@ test.each([
   const { federation } = deployable(`${FEDERATION}\nsecurity: { ${CLOSED} }\n${routing}`, "my.yaml");
   const named = changedDefaults(federation, { versions: ["0.6.0"], withholds });
   expect(named.filter((change) => change.includes("priority"))).toHaveLength(count);
+});
+
+test.each([
+  [[], { check: { path: "/up" } }, 1],
+  [[], {}, 0],
+  [[{ service: "web", paths: [] }], { check: { path: "/up" } }, 0],
+])("an update with the sites %j and the service %j names the header of checks %i times", (sites, service, times) => {
+  const { federation } = deployable(`${FEDERATION}\nsecurity: { ${CLOSED} }`, "my.yaml");
+  const declaration = { sites, services: [{ name: "web", clusters: [{ id: "a" }], ...service }] };
+  const running = { versions: ["0.6.0"], hasCheckWithoutSite: hasCheckWithoutSite(declaration as never) };
+  expect(changedDefaults(federation, running).filter((each) => each.includes("x-forwarded-proto"))).toHaveLength(times);
 });

@@ -2,7 +2,10 @@
 import type { Federation } from "../../hub-core/base/config/index.ts";
 import { type Deployed, hasUnusedSide } from "./changed-deployment.ts";
 
-type Running = Pick<Deployed, "versions" | "hasRequestHeaders" | "hasDefaultCache" | "withholds" | "active">;
+type Running = Pick<
+  Deployed,
+  "versions" | "hasRequestHeaders" | "hasDefaultCache" | "hasCheckWithoutSite" | "withholds" | "active"
+>;
 
 interface ChangedDefault {
   /** The first version with the new default. */
@@ -49,6 +52,12 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
     affects: ({ proxy }) => !proxy.hasRetiredKey,
     change:
       "visits are always protected: browsers get error pages, and copies that fail only their checks are last resorts. If a failing check must stop a service's visits, give the service last_resorts: false",
+  },
+  {
+    since: "0.7.0",
+    affects: (_, { hasCheckWithoutSite = false }) => hasCheckWithoutSite,
+    change:
+      "the checks of a service without a site send x-forwarded-proto: https. If they have passed on a redirect to https, they now reach the health page, so make sure that it works",
   },
   {
     since: "0.7.0",

@@ -33,6 +33,8 @@ export interface Deployed {
   readonly hasRequestHeaders?: boolean;
   /** True if a running site leaves the use of the cache to the default. */
   readonly hasDefaultCache?: boolean;
+  /** True if a running service has a declared check and no site. */
+  readonly hasCheckWithoutSite?: boolean;
   /** True if a canary has stopped a version, or a split leaves some clusters without a share. */
   readonly withholds?: boolean;
 }
@@ -110,6 +112,7 @@ export async function deployedNow(
     active: running?.url ? await activeAt(running.url, token).catch(() => []) : [],
     hasRequestHeaders: declarations.some(hasRequestHeaders),
     hasDefaultCache: declarations.some(hasDefaultCache),
+    hasCheckWithoutSite: declarations.some(hasCheckWithoutSite),
     withholds: running?.url ? await withholdsAt(running.url, token).catch(() => false) : false,
   };
 }
@@ -161,6 +164,13 @@ function hasRequestHeaders({ services }: Declaration): boolean {
 export function hasDefaultCache({ sites = [], services }: Declaration): boolean {
   const proxied = sites.filter(({ delivery }) => delivery !== "dns").flatMap(servicesOf);
   return services.some(({ name, cache }) => cache === undefined && proxied.includes(name));
+}
+
+export function hasCheckWithoutSite({ sites = [], services }: Declaration): boolean {
+  const served = sites.flatMap(servicesOf);
+  return services.some(
+    ({ name, check, clusters = [] }) => !served.includes(name) && clusters.some((cluster) => cluster.check ?? check),
+  );
 }
 
 async function listedAt(url: string, token: RegionAddress["token"]): Promise<readonly DeployedHub[]> {
