@@ -1,6 +1,8 @@
 /** Lists the steps that remove a deployment. They follow from what exists, so a failed removal can be repeated. */
+
 import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { type Account, type Binding, bindingsOf, type Zone, zoneOf } from "./account.ts";
+import { lostByRemoval } from "./attachments.ts";
 import { type DnsRecord, domainsOf, type Replaced, recordsNamed, recordText, routesOf } from "./claims.ts";
 import { ABSENT, FORBIDDEN, LOOK_UP, unless } from "./cloudflare-api.ts";
 import { isCopyOf, namespacesOf } from "./copy-namespaces.ts";
@@ -22,6 +24,8 @@ export interface Removal {
   readonly scripts: readonly string[];
   /** The titles of bound KV namespaces that MPREG did not create, or the ids of all if the token may not use KV. */
   readonly keptCopies: readonly string[];
+  /** What the steps delete without naming it, or fail to restore. */
+  readonly losses: readonly string[];
 }
 
 /** A region's script name lacks the federation's name. The id of its rate limit is derived from that name. */
@@ -69,10 +73,13 @@ export async function removalOf(
     if (zone) zones.set(zone.id, zone);
   }
   const created = new Set<string>();
+  const patterns: string[] = [];
   for (const zone of zones.values()) {
     for (const { id, pattern, script } of await routesOf(account, zone))
-      if (script === sites || script === checks)
+      if (script === sites || script === checks) {
+        patterns.push(pattern);
         steps.push(deletion(`the route ${pattern}`, `/zones/${zone.id}/workers/routes/${id}`));
+      }
     for (const record of relays.length > 0 ? await ownRecords(account, zone, sites) : []) {
       created.add(record.name);
       steps.push(deletion(`the DNS record ${recordText(record)}`, `/zones/${zone.id}/dns_records/${record.id}`));
@@ -100,7 +107,20 @@ export async function removalOf(
     .flatMap((bound) => (namespaces ? (namespaces.find(({ id }) => id === bound)?.title ?? []) : bound));
   for (const { id, title } of copies)
     steps.push(deletion(`the KV namespace ${title}`, `${path}/storage/kv/namespaces/${id}`));
-  return { steps, foreign, scripts: [...own.keys()], keptCopies };
+  const scripts = [...own.keys()];
+  const emptied = [
+    ...domains.map(({ hostname }) => hostname),
+    ...hostsIn(variables).filter((host) => created.has(host)),
+  ];
+  const unrestored = [...new Set(emptied)].filter((host) => !relays.includes(host) && !replaced[host]);
+  const losses = [
+    ...unrestored.map(
+      (host) =>
+        `${host} would have no DNS record of its own. If deploy replaced any, only the folder in which it ran can restore them`,
+    ),
+    ...(await lostByRemoval(account, scripts, patterns)),
+  ];
+  return { steps, foreign, scripts, keptCopies, losses };
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Tests how `mpreg deploy` treats the site script, against a fake platform. These tests never contact Cloudflare. */
 import { rm, writeFile } from "node:fs/promises";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { undeployedHosts } from "../../infra/deploy/deployed-hosts.ts";
 import {
   ALL_OLD,
@@ -9,12 +9,14 @@ import {
   did,
   KEYS,
   pathOf,
+  run,
   sitesFile,
   state,
   TOPOLOGY,
   useFakePlatform,
 } from "./command.ts";
 import type { PlatformState } from "./fake-platform.ts";
+import type { Script } from "./stand-in/api.ts";
 
 useFakePlatform();
 
@@ -95,6 +97,23 @@ test("a host that the files no longer have is released only with --release", asy
   expect(refused.told).toMatch(/\*\.tenants\.shop\.test +release +delete it in the dashboard/);
   expect((await deployHosts(SERVING, KEYS, [BLOG], "--take-over", "--release")).code).toBe(0);
   expect((await state()).sites?.domains).toEqual([BLOG]);
+});
+
+test("deploy and destroy name what was attached in the dashboard, and records that they cannot restore", async () => {
+  const script = "mpreg-sites-deployed";
+  cloudflare.scripts.set(script, { bindings: [], metadata: {} } as unknown as Script);
+  cloudflare.domains = [WWW, "old.shop.test"].map((hostname) => ({ id: hostname, hostname, service: script }));
+  cloudflare.routes = [`${TENANTS}/*`, "other.test/shop/*"].map((pattern) => ({ id: pattern, pattern, script }));
+  onTestFinished(() => void Object.assign(cloudflare, { scripts: new Map(), domains: [], routes: [] }));
+  const { code, told, calls } = await deploy(SERVING, KEYS, "--sites-only", "--sites", await sitesFile([WWW, TENANTS]));
+  expect([code === 0, did(calls)]).toEqual([false, []]);
+  expect
+    .soft(told.match(/would lose the .*?(?=,)/g))
+    .toEqual(["would lose the custom domain old.shop.test", "would lose the route other.test/shop/*"]);
+  const destroyed = await run("destroy", SERVING, {}, []);
+  expect([destroyed.code === 0, cloudflare.scripts.size]).toEqual([false, 1]);
+  expect.soft(destroyed.told).toContain("the route other.test/shop/* would be deleted");
+  expect.soft(destroyed.told).toContain(`${WWW} would have no DNS record`);
 });
 
 test.each([

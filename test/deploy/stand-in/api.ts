@@ -373,7 +373,14 @@ function scriptApi(state: Cloudflare): Hono {
     versions: [{ version_id: version, percentage: 100 }],
   });
 
-  api.get("/scripts", () => ok([...state.scripts].map(listed)));
+  api.get("/scripts", () =>
+    ok(
+      [...state.scripts].map((each) => ({
+        ...listed(each),
+        routes: state.routes.filter(({ script }) => script === each[0]),
+      })),
+    ),
+  );
   api.post("/scripts/:name/assets-upload-session", async ({ req }) =>
     (await req.json<{ manifest?: object }>()).manifest
       ? ok({ jwt: "e30.e30.e30", buckets: [] })

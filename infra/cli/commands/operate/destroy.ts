@@ -53,7 +53,7 @@ async function destroy(topology: string | undefined, { dryRun, yes, stateDir, js
   const replaced = (await readJson<Replaced>(file)) ?? {};
   const previous = await previousDeployment(deployable.federation, stateDir);
   const deployed = { name, regions: [...regions, ...(previous?.regions ?? [])] };
-  const { steps, foreign, scripts, keptCopies } = await removalOf(account, deployed, replaced);
+  const { steps, foreign, scripts, keptCopies, losses } = await removalOf(account, deployed, replaced);
   const [{ bound, unknown }, stray] = await Promise.all([
     boundWorkers(account, deployed, scripts),
     strayRegions(account, deployed).catch((error: unknown) => {
@@ -97,8 +97,9 @@ async function destroy(topology: string | undefined, { dryRun, yes, stateDir, js
   };
   if (steps.length === 0) return finish(`nothing of ${name} is in this account`);
   if (!dryRun) progress(titles.map((title) => `  ${title}`).join("\n"));
+  const failing = bound.map((each) => `${boundText(each)}, and would fail without it`);
   // The question below covers these losses too.
-  await guard([...bound.map((each) => `${boundText(each)}, and would fail without it`), ...unknown], { yes: true });
+  await guard([...failing, ...unknown, ...losses], { yes: true });
   if (dryRun) return finish(titles.join("\n"));
   for (const zone of new Set(Object.values(replaced).map((each) => each.zone)))
     if (!(await mayCreate(account, `/zones/${zone}/dns_records`)))

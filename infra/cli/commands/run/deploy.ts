@@ -27,6 +27,7 @@ import {
 import { useStateDirectory } from "../../../base/runtime/files.ts";
 import { exposureWarnings } from "../../../base/wrangler/published-secrets.ts";
 import { type Account, registerSubdomain } from "../../../deploy/account.ts";
+import { lostByUpload } from "../../../deploy/attachments.ts";
 import { expectedBill } from "../../../deploy/bill/expected-bill.ts";
 import { bindingLosses, loweredRole } from "../../../deploy/bound-workers.ts";
 import { changedDefaults } from "../../../deploy/changed-defaults.ts";
@@ -226,8 +227,9 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
       ),
     );
   if (steps.length > 0) progress(priceLine(federation, sites));
+  const detached = site ? await lostByUpload(account, site, sites) : [];
   // The question of `confirmSteps` covers these losses too.
-  if (steps.length > 0) await guard(losses, { yes: true });
+  await guard([...(steps.length > 0 ? losses : []), ...detached], { yes: true });
   await confirmSteps({ newSubdomain, gateway, steps, declaration, site, claims, isPaid }, workspace.build, options);
 
   if (!options.sitesOnly) await refreshWranglerFiles(deployable, account.id);
