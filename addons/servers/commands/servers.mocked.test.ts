@@ -12,11 +12,12 @@ import type { Roster } from "../deploy/join-file.ts";
 import { readRoster, writeRoster } from "../deploy/roster.ts";
 import { firstSitesText } from "../deploy/sites-text.ts";
 import { withTypedServers } from "./parse-server.ts";
+import { targetAmong } from "./project-servers.ts";
 import { rotateKeyCommand } from "./rotate-key.ts";
 import { serversCommand } from "./servers.ts";
 
 vi.mock("../mesh/key-orders.ts", () => ({ missedOrder: async () => null }));
-vi.mock("./project-servers.ts", () => ({ targetAmong: async () => ({}) }));
+vi.mock("./project-servers.ts", () => ({ targetAmong: vi.fn(async () => ({})) }));
 vi.mock("../../../infra/cli/commands/sites/apply.ts", () => ({
   declarationIn: async (_file: string, text = "{}") => parse(text),
   applyDeclaration: async () => ({ changed: false }),
@@ -30,6 +31,7 @@ vi.mock("../../../infra/base/api.ts", async (original) => ({
   call: async () => ({ ok: false }),
   callOk: async () => ({
     hubs: [],
+    entries: [],
     clusters: [{ cluster_id: "web-agent", ttl_ms: 30_000 }, { cluster_id: "web-checked" }],
   }),
 }));
@@ -80,4 +82,14 @@ test("servers ports guards the ports that it does not name, and rotate-key the h
     expect.stringContaining("the heartbeats of web-agent would"),
   ]);
   expect(await readRoster()).toMatchObject({ ports: [3_000, 4_000], secrets: ["1".repeat(64)] });
+});
+
+test("servers remove --files-only keeps the server's key while no server answers", async () => {
+  await inFolderOf("London=192.0.2.1 Paris=192.0.2.2");
+  const before = await readRoster();
+  vi.mocked(targetAmong).mockRejectedValueOnce(new Error("no server answers"));
+  await expect(servers("remove", "paris", "--files-only")).rejects.toHaveProperty("body.losses", [
+    expect.stringContaining("paris may have a vote"),
+  ]);
+  expect(await readRoster()).toEqual(before);
 });

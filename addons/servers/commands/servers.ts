@@ -1,4 +1,5 @@
 /** `mpreg servers`: lists and changes the servers of this folder. An interrupted change can be repeated. */
+
 import { rm, writeFile } from "node:fs/promises";
 import type { Command } from "commander";
 import { parseDocument } from "yaml";
@@ -7,6 +8,7 @@ import { callOk, isTransient, type Target } from "../../../infra/base/api.ts";
 import { CommandError, EXIT, usageError } from "../../../infra/base/errors.ts";
 import { readText } from "../../../infra/base/runtime/files.ts";
 import { freshKey } from "../../../infra/base/runtime/secrets.ts";
+import { saveArchives } from "../../../infra/cli/commands/audit-archives.ts";
 import { guardChange } from "../../../infra/cli/commands/preview.ts";
 import { applyDeclaration, declarationIn } from "../../../infra/cli/commands/sites/apply.ts";
 import { type Consent, guard } from "../../../infra/cli/guard.ts";
@@ -18,6 +20,7 @@ import { table } from "../../../infra/cli/table.ts";
 import { jsonOption } from "../../../infra/cli/target.ts";
 import { label } from "../../../infra/deploy/first-files.ts";
 import { DEFAULT_STATE_DIR } from "../../../infra/local/federation-state.ts";
+import { unknownEffect } from "../../../lib/losses.ts";
 import { apiUrlOf, joinFileOf, PORTS, type Roster, type Server } from "../deploy/join-file.ts";
 import { acceptsWrites, closedPortText, hasClosedMesh, type Probe, probe, trustServers } from "../deploy/reach.ts";
 import { readRoster, survivalOf, writeRoster } from "../deploy/roster.ts";
@@ -42,6 +45,8 @@ import {
   refuseWithoutQuorum,
   retire,
 } from "./server-steps.ts";
+
+const NEEDS_KEY = "If the servers have ever all run together, start them, and leave out --files-only";
 
 interface Options extends Consent {
   readonly json?: boolean;
@@ -198,7 +203,7 @@ async function replace(typed: string, separate: string | undefined, { json, yes 
       throw new CommandError(`only ${former.name} has the data. Add the new server first, and then remove this one`);
     await refuseWithoutQuorum(former, others);
     const target = await targetAmong(roster, others, "admin");
-    await guardClusters(target, sites, former, { yes });
+    await guardLeaving(target, sites, former, { yes });
     await retire(target, former);
   }
   await announceReplacement(former, others);
@@ -224,12 +229,13 @@ async function remove(typed: string, { json, filesOnly, yes }: Options): Promise
       throw usageError(`${server.name} founds the federation. Replace it, or run mpreg init in an empty folder`);
     const viewer = await viewerTarget(roster);
     if (viewer) await refuseVoter(viewer, server);
+    else await guard([unknownEffect(`no server answers, so ${server.name} may have a vote`)], { yes }, NEEDS_KEY);
     await writeFile(SITES_FILE, text);
     await writeRoster({ ...roster, servers });
   } else {
     const target = await targetAmong(roster, servers, "admin");
     await refuseWithoutQuorum(server, servers);
-    await guardClusters(target, sites, server, { yes });
+    await guardLeaving(target, sites, server, { yes });
     await applyEdit(target, sites, text);
     await writeFile(SITES_FILE, text);
     await retire(target, server);
@@ -246,10 +252,15 @@ async function remove(typed: string, { json, filesOnly, yes }: Options): Promise
   print(json, { removed: server.name }, () => lines.join("\n"));
 }
 
-/** The clusters on a server stop serving when it leaves. */
-async function guardClusters(target: Target, sites: string, server: Server, consent: Consent): Promise<void> {
+/** The clusters on a server stop serving when it leaves, and only its disk has its audit archive. */
+async function guardLeaving(target: Target, sites: string, server: Server, consent: Consent): Promise<void> {
   const drain = clustersOn(await declarationIn(SITES_FILE, sites), server);
   if (drain.length > 0) await guardChange(target, { drain }, consent, [], "First add a server that runs a copy");
+  await guard(
+    await saveArchives(target, [server.name], DEFAULT_STATE_DIR),
+    consent,
+    `To save it, start ${server.name} again`,
+  );
 }
 
 async function setPorts(typed: readonly string[], { json, yes }: Options): Promise<void> {

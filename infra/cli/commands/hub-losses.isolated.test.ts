@@ -1,4 +1,7 @@
-import { expect, test, vi } from "vitest";
+import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { testEdge } from "./edge.test-helper.ts";
 
 const edge = testEdge();
@@ -14,13 +17,19 @@ interface Federation {
   readonly keys?: readonly string[] | null;
   readonly missing_hubs?: readonly string[];
   readonly warnings?: readonly object[];
+  /** The pages of the audit log of `local-eu`. */
+  readonly audit?: readonly object[];
 }
 
 /** Returns the warnings, and whether the command has asked for its change. */
-async function outcome({ keys = [], warnings = [], ...status }: Federation, ...args: string[]) {
+async function outcome({ keys = [], warnings = [], audit = [], ...status }: Federation, ...args: string[]) {
   let isChanged = false;
   edge.says = ({ method, url }) => {
     if (url.startsWith("/api/registry")) return [200, { ...status, clusters: { total: 2 } }];
+    if (url.startsWith("/admin/audit")) {
+      const page = url.includes("local-eu") ? audit[Number(/cursor=(\d)/.exec(url)?.[1] ?? 0)] : undefined;
+      return [200, { entries: [], next_cursor: null, reach: { gaps: [] }, ...page }];
+    }
     if (url.startsWith("/api/services")) return [200, { services: [{ name: "checkout" }] }];
     if (url.startsWith("/api/clusters")) return [200, { clusters: [{ cluster_id: "web-dublin", ttl_ms: 30_000 }] }];
     if (url.startsWith("/api/simulate")) return [200, { warnings }];
@@ -90,4 +99,27 @@ test("hubs remove guards data that only the failed hub has", async () => {
   expect(await outcome({ hubs }, "hubs", "remove", "regional-eu")).toEqual(refused("the last hub of eu"));
   const lacking = { hubs, missing_hubs: ["local-us"] };
   expect(await outcome(lacking, "hubs", "remove", "local-us")).toEqual(refused("lack records of local-us"));
+});
+
+test.each(["shutdown local-eu", "regions remove eu --force"])("%s saves the hub's audit archive", async (line) => {
+  const stateDir = await mkdtemp(join(tmpdir(), "mpreg-audit-"));
+  onTestFinished(() => rm(stateDir, { recursive: true }));
+  const audit = [{ entries: [{ audit_id: "2" }], next_cursor: "1" }, { entries: [{ audit_id: "1" }] }];
+  const { isChanged } = await outcome({ hubs: TWO_REGIONS, audit }, ...line.split(" "), "--state-dir", stateDir);
+  const files = await readdir(join(stateDir, "audit"));
+  expect([isChanged, files]).toEqual([true, [expect.stringMatching(/^local-eu-/)]]);
+  const saved: unknown = JSON.parse(await readFile(join(stateDir, "audit", files[0] ?? ""), "utf8"));
+  expect(saved).toMatchObject({ entries: [{ audit_id: "2" }, { audit_id: "1" }] });
+});
+
+test("hubs remove guards the audit entries that only the failed hub has", async () => {
+  const hubs = [hub("regional-eu"), hub("local-eu", "failed")];
+  const lacking = (before: string | null) => ({
+    hubs,
+    audit: [{ reach: { gaps: [{ hub_id: "local-eu", reason: "unreachable", before }] } }],
+  });
+  expect(await outcome(lacking(null), "hubs", "remove", "local-eu")).toEqual(HARMLESS);
+  const older = lacking("2027-01-01T00:00:00.000Z");
+  expect(await outcome(older, "hubs", "remove", "local-eu")).toEqual(refused("audit archive of local-eu"));
+  expect((await outcome(older, "hubs", "remove", "local-eu", "--yes")).isChanged).toBe(true);
 });

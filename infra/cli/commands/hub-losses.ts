@@ -1,8 +1,10 @@
 /** Finds what is lost when hubs stop or are given up. The functions throw if a look-up fails. */
+
 import type { RegistryStatus } from "../../../client/answers.ts";
 import type { Target } from "../../base/api.ts";
 import { counted } from "../../base/plural.ts";
 import { someOf } from "../table.ts";
+import { saveArchives } from "./audit-archives.ts";
 import { lookUp, mustRead } from "./look-up.ts";
 
 type Hubs = RegistryStatus["hubs"];
@@ -61,12 +63,15 @@ export async function shutdownLosses(target: Target, leaving: readonly string[])
   ];
 }
 
-export async function regionLosses(target: Target, region: string): Promise<string[]> {
+/** Also saves the audit archives of the region's hubs. */
+export async function regionLosses(target: Target, region: string, stateDir: string): Promise<string[]> {
   const status = await statusOf(target);
   const hubs = status.hubs.filter((hub) => hub.region === region);
   if (hubs.length === 0 || status.removed_regions?.includes(region)) return [];
   const running = hubs.filter(isRunning).map(({ hub_id }) => hub_id);
-  const [keys, page] = await Promise.all([
+  const ids = hubs.map(({ hub_id }) => hub_id);
+  const [unsaved, keys, page] = await Promise.all([
+    saveArchives(target, ids, stateDir),
     running.length > 0 ? keysOf(target, region) : undefined,
     mustRead(target, ({ api }) => api.clusters.$get({ query: { region } })),
   ]);
@@ -79,6 +84,7 @@ export async function regionLosses(target: Target, region: string): Promise<stri
       : []),
     ...(keys === null ? [] : [`the federation and its backups would lose ${keys ?? anyKeys(region)}`]),
     ...(reporting.length > 0 ? [`${someOf(reporting)} would expire without heartbeats to another region`] : []),
+    ...unsaved,
   ];
 }
 

@@ -9,6 +9,7 @@ import { type Consent, guard } from "../../guard.ts";
 import { print } from "../../output.ts";
 import { percent, properties, table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../../target.ts";
+import { saveArchives } from "../audit-archives.ts";
 import { hubLosses } from "../hub-losses.ts";
 import { hubTable } from "../hub-table.ts";
 import { orUnknown } from "../look-up.ts";
@@ -58,7 +59,8 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
 /** The id is not looked up in the catalog, which may no longer list a hub that deletions still wait for. */
 async function remove(id: string, options: TargetOptions & Consent): Promise<void> {
   const target = await resolveTarget(options, "admin");
-  await guard(await orUnknown(hubLosses(target, id)), options, `To keep that data, start ${id} again`);
+  const losses = await Promise.all([orUnknown(hubLosses(target, id)), saveArchives(target, [id], options.stateDir)]);
+  await guard([...new Set(losses.flat())], options, `To keep that data, start ${id} again`);
   const removed = await callOk(target, ({ admin }) => admin.hubs[":id"].$delete({ param: { id }, header: {} }));
   print(options.json, removed, () => `${id} counts as left. Remove it from the federation file too, if it is there.`);
 }

@@ -88,7 +88,7 @@ async function list(options: TargetOptions): Promise<void> {
 async function decide(typed: string, value: { state: Region["state"]; force?: boolean }, options: RemoveOptions) {
   const target = await resolveTarget(options, "admin");
   const region = await regionAt(target, typed);
-  if (value.state === "removed") await guard(await orUnknown(regionLosses(target, region)), options);
+  if (value.state === "removed") await guard(await orUnknown(regionLosses(target, region, options.stateDir)), options);
   const proposal = await passBallot(target, { key: `${PREFIX}${region}`, value }, region, options.stateDir);
   const yes = proposal.votes.filter(({ vote }) => vote === "yes").length;
   const back = mpregLine(value.state === "removed" ? `regions add ${region}` : "regions", options.stateDir);

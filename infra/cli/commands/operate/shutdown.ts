@@ -14,6 +14,7 @@ import { hubsNamed } from "../../hubs-named.ts";
 import { endSteps, print, step } from "../../output.ts";
 import { mpregLine } from "../../shell.ts";
 import { accessOf, resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+import { saveArchives } from "../audit-archives.ts";
 import { shutdownLosses } from "../hub-losses.ts";
 import { orUnknown } from "../look-up.ts";
 import { guardChange } from "../preview.ts";
@@ -40,7 +41,11 @@ async function shutdown(name: string, options: ShutdownOptions): Promise<void> {
   const access = accessOf(target);
   const hubs = await hubsNamed(target, name, options.stateDir);
   const ids = hubs.map(({ hub_id }) => hub_id);
-  await guardChange(target, { drain_hubs: ids, services: [] }, options, await orUnknown(shutdownLosses(target, ids)));
+  const losses = await Promise.all([
+    orUnknown(shutdownLosses(target, ids)),
+    saveArchives(target, ids, options.stateDir),
+  ]);
+  await guardChange(target, { drain_hubs: ids, services: [] }, options, losses.flat());
   const latest = new Map<string, Departure>();
   const progress = (answer: Departure): void => {
     latest.set(answer.hub_id, answer);
