@@ -160,3 +160,8 @@ function typeOf(value: unknown): string {
   if (typeof value === "string") return "a text";
   return typeof value === "object" ? "an object" : `a ${typeof value}`;
 }
+
+/** True if the environment answers every question about a loss with yes. */
+export function acceptsLosses(env: Readonly<Record<string, string | undefined>>): boolean {
+  return env.MPREG_CONFIRM?.trim() === "0";
+}

@@ -2,7 +2,9 @@
  * The one guard of all commands. A command calls it before it leaves a service without a healthy cluster, or removes
  * or overwrites something that it does not name.
  */
+
 import type { Command } from "commander";
+import { acceptsLosses } from "../../lib/losses.ts";
 import { CommandError, EXIT } from "../base/errors.ts";
 import { confirm, isInCi } from "./confirm.ts";
 import { progress } from "./output.ts";
@@ -41,6 +43,6 @@ export async function guard(
 export function acceptYes(command: Command): void {
   if (!command.options.some(({ long }) => long === "--yes")) command.option("--yes", "go on without asking");
   command.hook("preAction", () => {
-    if (process.env.MPREG_CONFIRM?.trim() === "0") command.setOptionValueWithSource("yes", true, "env");
+    if (acceptsLosses(process.env)) command.setOptionValueWithSource("yes", true, "env");
   });
 }

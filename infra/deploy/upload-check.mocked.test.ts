@@ -207,3 +207,10 @@ test("an upload guards the file with the account of its --profile, and only warn
   await guardFile(federation, upload);
   expect(await readFile(folder.config, "utf8")).toContain('account_id = "account of work"');
 });
+
+test("a running region is not uploaded while neither a list nor a record names its hubs", async () => {
+  account.jurisdiction = "none";
+  expect(await check(EU)).toContain("no region listed its hubs");
+  expect(await check(EU, federation, { MPREG_CONFIRM: "0" })).toBeNull();
+  expect(await check(EU)).toBeNull();
+});

@@ -1,8 +1,10 @@
 /** Applies the checks of `mpreg deploy` to a region that the user uploads with wrangler. */
+
 import { basename, join } from "node:path";
 import { parse, TomlError, type TomlTable } from "smol-toml";
 import { scriptOf } from "../../hub-core/base/config/index.ts";
 import type { Environment } from "../../hub-core/base/config/variables.ts";
+import { acceptsLosses } from "../../lib/losses.ts";
 import { SECRETS_FILE } from "../base/layout.ts";
 import { readText, writeJson, writeWhole } from "../base/runtime/files.ts";
 import { exposureWarnings } from "../base/wrangler/published-secrets.ts";
@@ -100,12 +102,17 @@ async function dataRefusal(deployable: Deployable, upload: Upload): Promise<stri
   const undeployed = await undeployedRegions(deployable, upload);
   const deployed = await deployedNow(federation, { previous, undeployed, token: healthToken(deployable, env) });
   const losses = [...(await renamedScript(deployable, upload)), ...lossesOf(federation, deployed)];
-  if (losses.length > 0 && !/^(1|true|yes)$/i.test(env.MPREG_LEAVE_BEHIND ?? ""))
+  const leavesBehind = /^(1|true|yes)$/i.test(env.MPREG_LEAVE_BEHIND ?? "");
+  if (losses.length > 0 && !leavesBehind)
     return `This upload would leave data behind:\n${lossAdvice(losses, deployed, REMEDIES)}`;
+  const isUnknown = deployed.listed === null && deployed.previous === null;
+  // A script alone proves no hubs, because `wrangler secret put` creates one before the first upload.
+  const isRunning = Boolean(deployed.jurisdictions?.get(call.region ?? ""));
+  if (isUnknown && isRunning && !leavesBehind && !acceptsLosses(env))
+    return `${call.region} is running, but ${UNNOTICED} ${REMEDIES.toAsk} To go on in any case, put MPREG_CONFIRM=0 before this command.`;
   for (const loss of losses) warn(`left behind: ${loss}`);
   for (const change of changedDefaults(federation, deployed)) warn(`warning: ${change}`);
-  if (deployed.listed === null && deployed.previous === null && undeployed.length < federation.regions.length)
-    warn(`warning: ${UNNOTICED} ${REMEDIES.toAsk}`);
+  if (isUnknown && undeployed.length < federation.regions.length) warn(`warning: ${UNNOTICED} ${REMEDIES.toAsk}`);
   return null;
 }
 
