@@ -57,7 +57,7 @@ test("a cluster of another region is drained, maintained and removed", async () 
   await expect.poll(() => output("clusters"), PATIENTLY).toContain("extra");
   await expect.poll(() => output("clusters drain extra"), PATIENTLY).toContain("extra: draining");
   expect(await output("clusters undrain extra")).toContain("extra: passing");
-  expect(await output("clusters maintenance extra --from 1h --for 1h")).toContain("\nmaintenance from ");
+  expect(await output("clusters maintenance extra --from 1h --for 1h --yes")).toContain("\nmaintenance from ");
   expect(await planet.mpregJson("clusters", "maintenance", "extra", "--end")).toMatchObject({ maintenance: null });
   await output("clusters remove extra");
   await expect.poll(() => output("clusters"), PATIENTLY).not.toContain("extra");

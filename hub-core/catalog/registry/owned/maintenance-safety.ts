@@ -1,6 +1,8 @@
 /** Checks whether the other clusters can carry a cluster's load during its maintenance. */
-import { LABEL_NAMES, labelOf } from "../../../base/cluster-labels.ts";
+
+import { labelOf } from "../../../base/cluster-labels.ts";
 import type { CatalogView, ClusterView } from "../../../base/machine/catalog-view.ts";
+import { declaredRestrictions, unmetRestrictions } from "../../../base/restrictions.ts";
 import type { ClusterId, Millis } from "../../../base/types.ts";
 import type { OfferedService } from "../../../base/wire/catalog.ts";
 import type { Period } from "../../../base/wire/decisions.ts";
@@ -59,7 +61,8 @@ export function assessWindow(
     const capacity = Math.min(...phases.map(capacityOf));
     if (demand > capacity || phases.some((others) => others.length === 0))
       found.shortfalls.push({ service: name, demand: Math.ceil(demand), capacity });
-    const unmet = new Set(phases.flatMap((others) => unmetRestrictions(leaving, others, name)));
+    const metBy = (cluster: ClusterView): string[] => restrictionsMet(cluster, name);
+    const unmet = new Set(phases.flatMap((others) => unmetRestrictions(metBy(leaving), others, metBy)));
     if (unmet.size > 0)
       found.warnings.push(
         `During the window, clients of ${name} get no cluster if they require ${[...unmet].join(", or ")}.`,
@@ -95,31 +98,10 @@ function isExpected(cluster: ClusterView, service: string, at: Millis): boolean 
   return carries(extension.healthInWindow?.state ?? state) && offered(cluster, service)?.healthy === true;
 }
 
-/** Returns the restrictions that only the leaving cluster meets, or their combination if it alone meets them together. */
-function unmetRestrictions(leaving: ClusterView, others: readonly ClusterView[], service: string): string[] {
-  const own = restrictionsMet(leaving, service);
-  const met = new Set<string>();
-  for (const other of others) {
-    const theirs = restrictionsMet(other, service);
-    if (own.every((each) => theirs.includes(each))) return [];
-    for (const each of theirs) met.add(each);
-  }
-  const unmet = own.filter((each) => !met.has(each));
-  return unmet.length > 0 ? unmet : [own.join(" and ")];
-}
-
 function restrictionsMet(cluster: ClusterView, service: string): string[] {
   const { record } = cluster;
-  const { version, tags = [] } = offered(cluster, service) ?? {};
-  return [
-    ...(version ? [`version ${version}`] : []),
-    ...tags.map((tag) => `tag ${tag}`),
-    ...LABEL_NAMES.flatMap((name) => {
-      const label = labelOf(record, name);
-      return label ? `${name} ${label.toLowerCase()}` : [];
-    }),
-    `region ${record.region}`,
-  ];
+  const declared = declaredRestrictions(offered(cluster, service) ?? {}, (name) => labelOf(record, name));
+  return [...declared, `region ${record.region}`];
 }
 
 function offered({ record }: ClusterView, service: string): OfferedService | undefined {

@@ -79,7 +79,10 @@ test.each([
 
 test("maintenance sends --force and --replace, and prints all windows and warnings", async () => {
   const windows = ["1h", "3h"].map((from, i) => ({ ...windowOf({ from, for: "1h" }, NOON), force: i > 0 }));
-  edge.says = () => [200, { cluster_id: "a", vouched: true, state: "passing", windows, warnings: ["No cluster."] }];
+  edge.says = () => [
+    200,
+    { cluster_id: "a", vouched: true, state: "passing", services: [], windows, warnings: ["No cluster."] },
+  ];
   const warned = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   const { out } = await edge.run("clusters", "maintenance", "a", "--for", "2h", "--force", "--replace");
   expect(JSON.stringify(edge.asked.at(-1))).toMatch(/force.+true.+replace.+true/);
@@ -90,7 +93,7 @@ test("maintenance sends --force and --replace, and prints all windows and warnin
 
 test("at an older hub, a later window replaces the current one with a warning", async () => {
   const maintenance = windowOf({ for: "1h" }, Date.now() - 60_000);
-  edge.says = () => [200, { cluster_id: "a", vouched: true, state: "maintenance", maintenance }];
+  edge.says = () => [200, { cluster_id: "a", vouched: true, state: "maintenance", maintenance, services: [] }];
   const maintain = (...flags: string[]) => edge.run("clusters", "maintenance", "a", "--for", "2h", ...flags);
   const warned = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   await maintain();
@@ -129,4 +132,23 @@ test.each([
   edge.says = ({ url }) => [200, url.includes("?") ? { clusters: [cluster], next_cursor: null } : cluster];
   expect((await edge.run("clusters", "list")).out).toContain(`passing, ${state}`);
   expect((await edge.run("clusters", "show", "a")).out).toContain(`http://a ${text}: 7 of 7 failed, since ${since_at}`);
+});
+
+test.each([
+  [{}, ""],
+  [{ jurisdiction: "us" }, "if they require jurisdiction eu"],
+  [{ services: [{ name: "web", version: "1", healthy: true }] }, "if they require version 2"],
+  [{ windows: [{ starts_at: "2001-01-01T00:00:00Z", ends_at: "2999-01-01T00:00:00Z" }] }, "if they require version 2"],
+])("a window is guarded if clients with a filter would get no cluster: %j", async (difference, loss) => {
+  const services = [{ name: "web", version: "2", healthy: true }];
+  const own = { cluster_id: "a", namespace: "shop", state: "passing", vouched: true, jurisdiction: "eu", services };
+  const clusters = [
+    own,
+    { ...own, cluster_id: "b", ...difference },
+    { ...own, cluster_id: "c", state: "draining" },
+    { ...own, cluster_id: "d", jurisdiction: null, services: [{ name: "web", healthy: true }] },
+  ];
+  edge.says = ({ url }) => [200, url.startsWith("/api/clusters?") ? { clusters, next_cursor: null } : own];
+  const run = await runGuarded(edge, "clusters", "maintenance", "a", "--for", "2h");
+  expect(run).toMatchObject({ hasWritten: loss === "", messages: loss && expect.stringContaining(loss) });
 });

@@ -14,11 +14,12 @@ import { print, progress } from "../../output.ts";
 import { durationMs, FURTHEST_MS, futureTime } from "../../parse-time.ts";
 import { firstOf } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../../target.ts";
-import { lookUp } from "../look-up.ts";
+import { lookUp, orUnknown } from "../look-up.ts";
 import { guardChange, type PreviewOptions, printDryRun, withDryRun } from "../preview.ts";
 import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
 import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
 import { lastCopy, withOpenServices } from "./last-copy.ts";
+import { filterLosses } from "./window-losses.ts";
 
 type Write = (cluster: ClusterApi, input: Input) => ReturnType<ClusterApi["drain"]["$post"]>;
 
@@ -229,9 +230,10 @@ async function maintain(id: string, options: TargetOptions & WindowOptions & Con
   const outcome = `It has a window from ${json.starts_at} to ${json.ends_at}.`;
   if (await changesWhileAbsent(id, options, plan, outcome)) return;
   const { target, cluster, input } = await find(id, options);
+  const reduced = replace ? [] : reducedWindows(cluster, json);
+  const losses = [...reduced, ...(await orUnknown(filterLosses(target, cluster, json)))];
   // Here `--force` describes the window, so it gives no consent.
-  if (!replace)
-    await guard(reducedWindows(cluster, json), { yes: options.yes }, "To replace it on purpose, add --replace");
+  await guard(losses, { yes: options.yes }, reduced.length > 0 ? "To replace it on purpose, add --replace" : undefined);
   const changed = await callOk(target, ({ api }) => plan(api.clusters[":id"], input));
   for (const warning of changed.warnings ?? []) progress(`warning: ${warning}`);
   const former = cluster.maintenance;
