@@ -186,7 +186,7 @@ test("flags beside a file replace what the file says, and leave the rest", () =>
 });
 
 test("revoking by id warns that the id cannot be verified", async () => {
-  edge.says = () => [200, { token_id: "typo", revoked_at: "", expires_at: "" }];
+  edge.says = () => [200, { clusters: [], token_id: "typo", revoked_at: "", expires_at: "" }];
   expect((await edge.run("token", "revoke", "typo-1")).out).toContain("Issued tokens are not recorded");
   const token = `eyJ9.${Buffer.from(JSON.stringify({ jti: "typo" })).toString("base64url")}.c2ln`;
   expect((await edge.run("token", "revoke", token)).out).not.toContain("not recorded");

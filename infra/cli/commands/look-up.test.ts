@@ -27,6 +27,7 @@ describe.each([403, 503])("if a look-up gets %i", (status) => {
     "config set limits.max_clusters 5",
     "config set consensus.threshold 0.9",
     "token revoke --subject ada",
+    "token revoke 641f338d-3586",
   ])("%s changes nothing", async (line) => {
     edge.says = ({ url }) =>
       url === "/api/clusters/web-1" ? [200, CLUSTER] : [status, { status, code: "refused", detail: "Not now." }];

@@ -11,7 +11,7 @@ test.each([
   ["no longer than the edge's answer", {}, ""],
   ["until edges stop routing, whatever its own clock shows", { may_route_until: "2001-01-01T00:00:00.900Z" }, "1 s"],
 ])("token revoke waits %s", async (_, more, wait) => {
-  edge.says = () => [201, { token_id: "1", revoked_at: REVOKED_AT, ...more }];
+  edge.says = () => [201, { clusters: [], token_id: "1", revoked_at: REVOKED_AT, ...more }];
   const { out, messages } = await runGuarded(edge, "token", "revoke", "1");
   expect(messages).toBe(wait && `the revocation reaches every edge within ${wait}\n`);
   expect(out).toContain("All hubs and edges enforce this now");
@@ -55,7 +55,7 @@ test.each([
   ["alice2@shop.example", "use --subject alice2@shop.example"],
   ["641f338d-3586-4c19-abbb-c02cae0ccefb", ""],
 ])("token revoke is refused if it gets a name instead of a token's id: %s", async (id, warning) => {
-  edge.says = () => [201, { token_id: id }];
+  edge.says = () => [201, { clusters: [], token_id: id }];
   const run = await runGuarded(edge, "token", "revoke", id);
   expect(run).toMatchObject({ hasWritten: !warning, messages: warning && expect.stringContaining(warning) });
 });
@@ -80,4 +80,13 @@ test.each([
   edge.says = ({ url }) => [200, url.includes("audit") ? { entries: [{ subject: "alice" }] } : { subject }];
   const run = await runGuarded(edge, "token", "revoke", "--subject", subject);
   expect(run).toMatchObject({ hasWritten: true, messages: warning && expect.stringContaining(warning) });
+});
+
+test.each([
+  [30_000, false],
+  [null, true],
+])("token revoke with only an id is guarded if an agent may use that token: %s", async (ttl_ms, hasWritten) => {
+  edge.says = () => [200, { clusters: [{ cluster_id: "web-1", state: "passing", ttl_ms }], next_cursor: null }];
+  const run = await runGuarded(edge, "token", "revoke", "641f338d-3586-4c19-abbb-c02cae0ccefb");
+  expect(run).toMatchObject({ hasWritten, messages: hasWritten ? "" : expect.stringContaining("agent of web-1") });
 });

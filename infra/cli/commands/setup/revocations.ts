@@ -7,19 +7,19 @@ import { comparedName, storedName } from "../../../../hub-core/base/input/token-
 import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import { REVOCATION_WAIT_MS } from "../../../../hub-core/base/time/edge-pace.ts";
 import type { DurationMs } from "../../../../hub-core/base/types.ts";
-import { isInUse } from "../../../../lib/losses.ts";
+import { isInUse, unknownEffect } from "../../../../lib/losses.ts";
 import { callOk, segment, type Target } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { claimsOf } from "../../../base/token-claims.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
-import { firstOf, table } from "../../table.ts";
+import { firstOf, someOf, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
 import { lastCopyLosses } from "../catalog/last-copy.ts";
 import { registeredAs } from "../catalog/register-guard.ts";
-import { lookUp, unknownLosses } from "../look-up.ts";
+import { lookUp, mustRead, orUnknown, unknownLosses } from "../look-up.ts";
 import { awaitSpread, LONGEST_SPREAD_MS, waitOut } from "../spread.ts";
 
 interface RevokeOptions extends TargetOptions, Consent {
@@ -63,6 +63,7 @@ async function revoke(token: string | undefined, options: RevokeOptions): Promis
       options,
       `For all of them, use --subject ${quoted(what.token_id ?? "")}`,
     );
+  else await guard(await orUnknown(bareIdLosses(target)), options, "To find that out, give the whole token");
   const askedAt = performance.now();
   const revoked = await callOk(target, ({ admin }) => admin.revocations.$post({ header: {}, json: what }));
   await waitOut("the revocation reaches every edge", routingMsOf(revoked, performance.now() - askedAt));
@@ -131,6 +132,14 @@ async function agentLosses(target: Target, typed: string): Promise<string[]> {
     return lost.map((loss) => `${loss}, if the agent of ${id} still uses this token`);
   });
   return Promise.all(losses).then((all) => all.flat(), unknownLosses);
+}
+
+/** An id does not reveal the token's clusters, so any agent may use it. */
+async function bareIdLosses(target: Target): Promise<string[]> {
+  const page = await mustRead(target, ({ api }) => api.clusters.$get({ query: { limit: PAGE } }));
+  const ids = page.clusters.filter((cluster) => cluster.ttl_ms && isInUse(cluster)).map(({ cluster_id }) => cluster_id);
+  if (ids.length === 0 && !page.next_cursor) return [];
+  return [unknownEffect(`an id does not show whether the agent of ${someOf(ids) || "a cluster"} uses this token`)];
 }
 
 async function unrevoke(id: string | undefined, options: RevokeOptions): Promise<void> {
