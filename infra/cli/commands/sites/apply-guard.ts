@@ -1,9 +1,10 @@
 /** Guards `mpreg apply` and `mpreg rollback`, which replace all that a namespace declares. */
+import { APPLY_WITHIN_MS } from "../../../../client/timeouts.ts";
 import type { Applied, Change } from "../../../../hub-core/apply/answers.ts";
 import { noClusterText } from "../../../../hub-core/base/service-name.ts";
-import type { Target } from "../../../base/api.ts";
+import { callOk, type Target } from "../../../base/api.ts";
 import { type Consent, guard } from "../../guard.ts";
-import { lookUp } from "../look-up.ts";
+import { lookUp, readIfPresent } from "../look-up.ts";
 import { failoverLosses } from "./changed-fields.ts";
 
 /** `planned` is the answer to a dry run. */
@@ -17,6 +18,35 @@ export async function guardApply(target: Target, planned: Applied, consent: Cons
   );
   const losses = [...strandedLines(planned), ...removals, ...changes.flatMap(failoverLosses)];
   await guard(losses, consent, removals.length > 0 ? advice : undefined);
+}
+
+/**
+ * Names the changes of the latest rollback that `planned` would undo. A rollback changes no file, so a pipeline's next
+ * run would otherwise bring the bad version back. Throws if a look-up fails.
+ */
+export async function undoneRollback(target: Target, { namespace, changes }: Applied): Promise<string[]> {
+  if (changes.length === 0) return [];
+  const listed = await readIfPresent(target, ({ api }) => api.sites.versions.$get({ query: { namespace } }));
+  const [latest, withdrawn] = listed?.versions ?? [];
+  if (!latest?.restores || !withdrawn) return [];
+  const json = { namespace, version: withdrawn.version, dry_run: true };
+  const header = { prefer: "return=minimal" };
+  const back = await callOk(target, ({ api }) => api.sites.rollback.$post({ header, json }), {
+    timeoutMs: APPLY_WITHIN_MS,
+  });
+  const rolledBack = new Map(back.changes.flatMap(editsOf));
+  return changes
+    .flatMap(editsOf)
+    .filter(([subject, outcome]) => rolledBack.get(subject) === outcome)
+    .map(
+      ([subject]) => `${latest.applied_by || "an operator"} has rolled back ${subject}, and this file would undo that`,
+    );
+}
+
+function editsOf({ action, kind, name, fields }: Change): [subject: string, outcome: string | null][] {
+  const subject = `the ${kind} ${name}`;
+  if (action === "change") return fields.map(({ field, to }) => [`${field} of ${subject}`, to]);
+  return [[`the ${action === "add" ? "addition" : "removal"} of ${subject}`, action]];
 }
 
 /** An older edge reports none. */

@@ -19,6 +19,7 @@ import { pagesBeside } from "../../../base/runtime/sites-file.ts";
 import { publicHosts } from "../../../deploy/deployable-sites.ts";
 import { deployedHosts, undeployedHosts } from "../../../deploy/deployed-hosts.ts";
 import { confirm } from "../../confirm.ts";
+import { guard } from "../../guard.ts";
 import { namespaceOption } from "../../namespace-option.ts";
 import { print, progress, withProgress } from "../../output.ts";
 import { wholeNumber } from "../../parse-number.ts";
@@ -27,12 +28,13 @@ import { firstOf } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
 import { movesTable } from "../consequences-text.ts";
+import { orUnknown } from "../look-up.ts";
 import { awaitSpread } from "../spread.ts";
-import { guardApply, strandedLines } from "./apply-guard.ts";
+import { guardApply, strandedLines, undoneRollback } from "./apply-guard.ts";
 import { becomesSingleActive, failoverWarnings } from "./changed-fields.ts";
 import { changeLines } from "./changes-text.ts";
 import { receiversAt, warnOfMissingReceivers } from "./missing-receivers.ts";
-import { type ReceiptOptions, withReceipts } from "./receipts.ts";
+import { isPipeline, type ReceiptOptions, withReceipts } from "./receipts.ts";
 
 interface ChangeOptions extends TargetOptions {
   readonly yes?: boolean;
@@ -96,9 +98,16 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
     await refuseSecondFile(file, preview);
     await refuseFormerServers(preview, declaration);
   }
-  const exported = `mpreg export --namespace ${declaration.namespace ?? DEFAULT_NAMESPACE}`;
+  const namespace = declaration.namespace ?? DEFAULT_NAMESPACE;
+  const exported = `mpreg export --namespace ${namespace}`;
   const advice = `An apply replaces all that its namespace declares. To keep the rest, merge this file with the output of ${exported}`;
   await guardUnlessRefused(target, preview, options, advice);
+  if (!options.dryRun && !options.overwrite && (await isPipeline(options.stateDir, namespace, file)))
+    await guard(
+      await orUnknown(undoneRollback(target, await preview())),
+      options,
+      `Correct the file, or copy the output of ${exported}`,
+    );
   const applied = await applyDeclaration(target, declaration, { ...options, source: file });
   report(applied, options);
   await awaitSingleActive(target, applied, options);

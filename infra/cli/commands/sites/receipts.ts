@@ -24,16 +24,30 @@ export interface ReceiptOptions {
   readonly dryRun?: boolean;
 }
 
-export async function withReceipts(
-  { stateDir, source, namespace = DEFAULT_NAMESPACE, overwrite, dryRun }: ReceiptOptions,
-  send: (header: { "x-mpreg-seen"?: string }) => Promise<Applied>,
-): Promise<Applied> {
-  if (stateDir === undefined) return send({});
+async function receiptsIn(
+  stateDir: string,
+  namespace: string,
+  source?: string,
+): Promise<{ file: string; kept: string[] }> {
   const fileIn = (directory: string): string => join(directory, "applied", `${namespace}.json`);
   const beside =
     source && source !== "-" && stateDir === defaultStateDir() && fileIn(join(dirname(source), DEFAULT_STATE_DIR));
   const file = beside && existsSync(beside) ? beside : fileIn(stateDir);
   const kept = String(await readDisposableJson(file)).match(/\d+\.\d+\.\d+/g) ?? [];
+  return { file, kept };
+}
+
+/** True if the hubs will not compare the caller's file with the changes of others. */
+export async function isPipeline(stateDir: string, namespace: string, source: string): Promise<boolean> {
+  return isInCi() || (!process.stdin.isTTY && (await receiptsIn(stateDir, namespace, source)).kept.length === 0);
+}
+
+export async function withReceipts(
+  { stateDir, source, namespace = DEFAULT_NAMESPACE, overwrite, dryRun }: ReceiptOptions,
+  send: (header: { "x-mpreg-seen"?: string }) => Promise<Applied>,
+): Promise<Applied> {
+  if (stateDir === undefined) return send({});
+  const { file, kept } = await receiptsIn(stateDir, namespace, source);
   // A pipeline owns its file, also if its runner keeps the folder. A person in a new clone can be asked.
   const isOwner = overwrite || isInCi();
   const seen = isOwner ? [] : [...kept, ...(process.stdin.isTTY ? ["always"] : [])];
