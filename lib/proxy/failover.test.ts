@@ -150,6 +150,18 @@ test("when both fail the next is asked, and when one of two fails the other is w
   expect(await dead.ask()).toMatchObject({ by: "c", attempts: 3 });
 });
 
+test.each([
+  ["answers no probe is hedged after 15 s", "silent", false, { by: "b", attempts: 2, tookMs: 15_010 }],
+  ["answers the probe runs once", 50_000, true, { by: "a", attempts: 1, tookMs: 50_000 }],
+  ["answers only the probe is hedged after half of the timeout", "silent", true, { by: "b", tookMs: 60_010 }],
+] as const)("with a long timeout, a read at a cluster that %s", async (_, a, lives, expected) => {
+  const probe = vi.fn(async () => lives);
+  const transport = { send: vi.fn(), discard: vi.fn(), tie: vi.fn(), probe };
+  const { ask } = fixture({ a, b: 10 }, { hedgeAfterMs: null, timeoutMs: 120_000, transport });
+  expect(await ask()).toMatchObject(expected);
+  expect(probe).toHaveBeenCalledOnce();
+});
+
 test("a hanging cluster is ejected, and its trial request is hedged", async () => {
   const { ask, about, ends } = fixture({ a: "silent", b: 10, c: 10 });
   for (let i = 0; i < 5; i++) await ask();

@@ -11,7 +11,7 @@ import { Attempt, type Ended, type Send } from "./attempt.ts";
 import { Candidates, type Ranking, type Target } from "./candidates.ts";
 import { DECISIONS, decide, isSafe, mayRepeat } from "./decisions.ts";
 import { endingOf, isCausedByCluster, isFailure, isFromCache, isOfCloudflare } from "./ending.ts";
-import type { Circumstances } from "./outliers.ts";
+import type { Circumstances, Outliers } from "./outliers.ts";
 import { isSpent, mayAwaitClient, mayBeIdle, type Payload, uploadMs } from "./payload.ts";
 import type { Result } from "./spilling/queues.ts";
 import type { Trail } from "./trail.ts";
@@ -60,7 +60,7 @@ export interface Choice extends Ranking, Circumstances {
   readonly budgetOf?: string | undefined;
   /** True if the first endpoint gets a read only as a test, so that the next one repeats it after any error. */
   readonly beginsWithTrial?: boolean;
-  /** Without it, a read is hedged after a fixed time, and the first response wins. */
+  /** Without it, `watchSilence` times the hedge of a read, and the first response wins. */
   readonly hedging?: Hedging | undefined;
   /** Called after each attempt, unless the client has disconnected. */
   judged?(target: Target, how: AttemptEnd): void;
@@ -101,6 +101,10 @@ export interface Outcome<A = Answer> extends Ended<A> {
 
 /** Lower bound of the default hedging delay. */
 const MIN_HEDGE_MS: DurationMs = 50;
+/** Any response after this time shows that the endpoint lives, so the long polls of a busy one send few probes. */
+const SIGN_AFTER_MS: DurationMs = 5_000;
+const PROBE_AFTER_MS: DurationMs = 10_000;
+const SILENT_AFTER_MS: DurationMs = 15_000;
 /** How often a request whose hedge has lost checks whether its own endpoint is still worth waiting for. */
 const HELD_MS: DurationMs = 1_000;
 const TOO_MANY_REQUESTS = 429;
@@ -125,6 +129,7 @@ export async function firstAnswer<A extends Answer>(
     return Math.max(startedAt, movedAt) + timeoutMs + uploadMs(payload) - now();
   };
   const isRead = !isUpgrade && ["GET", "HEAD"].includes(method);
+  const timing = hedging ?? (isRead ? watchSilence(call, outliers, startedAt) : undefined);
   const mayTry = payload.kind !== "stream" && !isUpgrade && isSafe(method) && !call.isAnsweredOnce;
   const candidates = new Candidates(choice, now, mayTry);
   if (candidates.beginsDown) await candidates.decideAgain();
@@ -183,7 +188,7 @@ export async function firstAnswer<A extends Answer>(
       const mayHedge = decide(DECISIONS.hedge, { isRead, body: payload.kind, hasNext, isExhausted: isExhausted() });
       const slow = running.at(-1) as Attempt<A>;
       const checkMs =
-        mayHedge && hedgeAfterMs === null ? (hedging?.patienceMs(slow, now() - slow.askedAt) ?? null) : null;
+        mayHedge && hedgeAfterMs === null ? (timing?.patienceMs(slow, now() - slow.askedAt) ?? null) : null;
       const hedgeMs = mayHedge ? (hedgeAfterMs ?? checkMs ?? Math.max(MIN_HEDGE_MS, leftMs() / 2)) : null;
       const first = await firstEnded(running, held ? HELD_MS : hedgeMs, leftMs);
       if (first === null && held) {
@@ -192,7 +197,7 @@ export async function firstAnswer<A extends Answer>(
       }
       if (first === null) {
         const waitedMs = now() - slow.askedAt;
-        if (checkMs !== null && !hedging?.isDue(slow, waitedMs)) continue;
+        if (checkMs !== null && !timing?.isDue(slow, waitedMs)) continue;
         const hangs = running.some(({ key, askedAt }) => outliers.isSilent(key, askedAt));
         const hasDelay = hedgeAfterMs !== null || (checkMs !== null && waitedMs < timeoutMs / 2);
         const cost = decide(DECISIONS.hedgeCost, { hangs, hasDelay });
@@ -301,6 +306,35 @@ function judge(
   const isDoubtful = isEjected || (!mayBeTheClient && ["unsent", "broken", "failed"].includes(ending));
   if (ending === "answered") times?.add(tookMs);
   choice.judged?.(target, { ending, tookMs, answer, isEjected, isDoubtful });
+}
+
+/**
+ * Times the hedge of a read without `hedging`. Half of a long timeout is too late at an endpoint that has stopped, and a
+ * shorter time would repeat healthy slow reads. A probe tells the two apart. Returns undefined for a short timeout.
+ */
+function watchSilence<A extends Answer>(
+  { limits: { timeoutMs }, transport, now }: Call<A>,
+  outliers: Outliers,
+  startedAt: Millis,
+): Pick<Hedging, "patienceMs" | "isDue"> | undefined {
+  if (!transport.probe || timeoutMs / 2 <= SILENT_AFTER_MS) return undefined;
+  const overdueMs = ({ askedAt }: Waiting): DurationMs => (startedAt + timeoutMs - askedAt) / 2;
+  let probed: Waiting | undefined;
+  return {
+    patienceMs(slow, waitedMs) {
+      const marks = [PROBE_AFTER_MS, SILENT_AFTER_MS, overdueMs(slow)].filter((ms) => ms > waitedMs);
+      const halfOfRestMs = Math.max(MIN_HEDGE_MS, overdueMs(slow) - waitedMs / 2);
+      return marks.length > 0 ? Math.ceil(Math.min(...marks) - waitedMs) : halfOfRestMs;
+    },
+    isDue(slow, waitedMs) {
+      if (waitedMs >= overdueMs(slow)) return true;
+      if (waitedMs < PROBE_AFTER_MS || outliers.hasRespondedSince(slow.key, slow.askedAt + SIGN_AFTER_MS)) return false;
+      if (probed === slow) return waitedMs >= SILENT_AFTER_MS;
+      probed = slow;
+      void transport.probe?.(slow.target).then((lives) => lives && outliers.noteProbeAnswered(slow.key, now()));
+      return false;
+    },
+  };
 }
 
 /**

@@ -219,11 +219,11 @@ describe("a copy fails", () => {
     expectVisits(writes, "504 cluster_timeout", ["dublin"], around(2 * MINUTE_MS));
   });
 
-  test("plain /proxy waits a minute if it is silent", async () => {
+  test("plain /proxy waits 15 s if it is silent", async () => {
     const headers = { "x-mpreg-position": "51.5,0" };
     const proxy: Act<Outcome> = (isolate) => isolate.api("/proxy/checkout/", "GET", undefined, headers);
     const [reads] = await stage.play([proxy], [nearCopy({ isFrozen: true })], UNCACHED);
-    expectVisits(reads, "200 virginia", BOTH, around(MINUTE_MS), UNCACHED);
+    expectVisits(reads, "200 virginia", BOTH, around(15_000), UNCACHED);
   });
 
   test.each<[string, Fault]>([
