@@ -9,6 +9,7 @@ regions: [{ id: eu, coordinates: { latitude: 0, longitude: 0 } }]
 hubs: [{ id: g, region: eu, hub_tier: global }, { id: r, region: eu, hub_tier: regional, parent_hub: g }]
 proxy: { protect_visits: true }`;
 const KEYS = "jwks_url: https://login.example/keys";
+const WRITTEN_KEYS = "jwks: { keys: [{ kty: OKP, crv: Ed25519, x: 11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo }] }";
 const CLOSED = "authorization: { open: [/health] }";
 const [PATHS, AUDIENCE] = ["security.authorization.open", "security.authentication.audience"];
 const MAPPING = "security.authorization.role_mapping";
@@ -21,6 +22,7 @@ test.each([
   [CLOSED, ["0.6.0"], []],
   [`authentication: { ${KEYS} }`, ["0.6.0"], [PATHS, AUDIENCE, MAPPING]],
   [`authentication: { ${KEYS}, audience: shop }, ${CLOSED}`, ["0.6.0"], [MAPPING]],
+  [`authentication: { ${WRITTEN_KEYS}, audience: shop }, ${CLOSED}`, ["0.6.0"], [MAPPING]],
   [`authentication: { ${KEYS}, audience: shop }, authorization: { role_mapping: { admin: [a] } }`, ["0.6.0"], [PATHS]],
 ])("an update with security { %s } from %j names %j", (security, running, keys) => {
   const { federation } = deployable(`${FEDERATION}\nsecurity: { ${security} }`, "my.yaml");

@@ -29,8 +29,8 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
   },
   {
     since: "0.7.0",
-    affects: ({ security: { oidc, jwksUrl, roleMapping } }) =>
-      (oidc !== null || jwksUrl !== null) && Object.values(roleMapping).flat().length === 0,
+    affects: ({ security: { oidc, jwks, jwksUrl, roleMapping } }) =>
+      (oidc ?? jwks ?? jwksUrl) !== null && Object.values(roleMapping).flat().length === 0,
     change:
       "an identity provider's roles admin, operator and viewer grant nothing by themselves. If your tokens come from one, list its roles in security.authorization.role_mapping",
   },

@@ -19,8 +19,12 @@ test("with a mapping, a provider's group that is called agent grants nothing", (
   expect(roleOf({ signer: "provider", claims: AGENT }, RULES)).toBe("agent");
 });
 
-test.each(["azp", "client_id", "cid", "appid"])("a token of the issuer with %s is an identity provider's", (name) => {
-  const own = { signer: "issuer", claims: { roles: ["admin"] } } as const;
+const OF_PROVIDERS = ["azp", "client_id", "cid", "appid", "email", "tid", "auth_time", "scope"];
+
+test.each(OF_PROVIDERS)("a token of the issuer with %s is an identity provider's", (name) => {
+  const registered = { iss: "shop", aud: "mpreg", sub: "ada", jti: "1", iat: 1, nbf: 1, exp: 2 };
+  const claims = { ...registered, roles: ["admin"], verbs: ["read"], namespaces: ["shop"] };
+  const own = { signer: "issuer", claims } as const;
   const outside = { ...own, claims: { ...own.claims, [name]: "mpreg" } };
   const mapped = (admin: string[]): RoleRules => ({ ...RULES, roleMapping: { ...roleMapping, admin } });
   const all = [RULES, mapped(["platform"]), mapped(["admin"])];

@@ -5,8 +5,8 @@ import type { Signed } from "./signature.ts";
 
 export type RoleRules = Pick<SecurityConfig, "adminRoles" | "operatorRoles" | "rolesClaim" | "roleMapping">;
 
-/** The claims in which OAuth providers name the application that has asked for a token. `mpreg token` sets none. */
-const CLIENT_CLAIMS = ["azp", "client_id", "cid", "appid"];
+/** The claims of RFC 7519 §4.1, and those of `mpreg token`. Providers add others, such as `azp`, `scope` or `email`. */
+const OWN_CLAIMS = new Set("iss aud sub jti iat nbf exp roles verbs namespaces clusters services".split(" "));
 
 export function roleOf({ claims, signer }: Signed, rules: RoleRules): HeldRole | null {
   const claim = claimAt(claims, rules.rolesClaim);
@@ -27,7 +27,7 @@ export function roleOf({ claims, signer }: Signed, rules: RoleRules): HeldRole |
 }
 
 function isProviders({ claims, signer }: Signed): boolean {
-  return signer === "provider" || (signer === "issuer" && CLIENT_CLAIMS.some((name) => name in claims));
+  return signer === "provider" || (signer === "issuer" && Object.keys(claims).some((name) => !OWN_CLAIMS.has(name)));
 }
 
 /** Explains why `roleOf` has found no role. */
