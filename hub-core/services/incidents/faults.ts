@@ -4,7 +4,7 @@ import { checkFaults } from "../../base/checks/endpoints.ts";
 import type { CatalogView, ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import { addressOf, isHttp, nodeAddressOf } from "../../base/network/endpoint-address.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
-import { VERIFY_PREFIX } from "../../base/verify-prefix.ts";
+import { isNamedByVerify } from "../../base/verify-prefix.ts";
 import { type ClusterRecord, isGone } from "../../base/wire/catalog.ts";
 import { decisionsOf, windowsOf } from "../../catalog/registry/index.ts";
 import { byTier } from "../../catalog/view/seniority.ts";
@@ -129,7 +129,7 @@ export function findFaults(scene: Scene, recorded: readonly Fault[], vanished: r
 
 /** The services of `mpreg verify` have no visitors, and the command reports their failures itself (INC-2). */
 function isOfVerify({ services }: Fault): boolean {
-  return services.length > 0 && services.every((service) => service.startsWith(VERIFY_PREFIX));
+  return services.length > 0 && services.every(isNamedByVerify);
 }
 
 /** Combines two findings about one subject. The endpoints of a cluster may fail the visitors of several services. */

@@ -1396,6 +1396,15 @@ test.each([
   expect([lab.list(), lab.texts]).toEqual([[], []]);
 });
 
+test("INC-2: a service whose name only begins like those of mpreg verify opens an incident", () => {
+  const lab = new FetchLab();
+  lab.add("mailer", { services: [{ name: "mpreg-verify-email" }] });
+  lab.fetch(2, { mailer: "served" }, { service: "mpreg-verify-email" });
+  lab.fail("mailer", 5_000);
+  lab.world.run(12_000);
+  expect(lab.list()).toMatchObject([{ state: "open" }]);
+});
+
 test("INC-2: the incident that mpreg verify of 0.6.0 has left ends by itself", () => {
   const lab = new FetchLab();
   lab.add(OF_VERIFY, { services: [{ name: OF_VERIFY }] });
