@@ -53,6 +53,8 @@ export interface FeedAnswer extends SliceUpdate {
   readonly proxy: {
     readonly max_attempts: number;
     readonly retry_budget: number;
+    /** Only site Workers of 0.6.0 read it. Without it, their reads with credentials wait at a silent copy. */
+    readonly protect_visits?: true;
     readonly private_endpoints: boolean;
   };
   /** The pause between the calls that failures and waiting visitors cause. Older site Workers keep it after every call. */

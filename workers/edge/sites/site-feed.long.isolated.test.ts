@@ -66,6 +66,10 @@ async function feed(more: Partial<FeedRequest> = {}, key = PEER_KEY): Promise<Re
   return send(FEED_PATH, { method: "POST", headers, body: JSON.stringify(body) });
 }
 
+test("a site Worker of 0.6.0 keeps its protections while it waits for its own update", async () => {
+  expect(await (await feed()).json()).toMatchObject({ proxy: { protect_visits: true } });
+});
+
 test("SITE-12: the feed has the rules and clusters of 150 services, then only what changes, and no call of its own", async () => {
   api.apply(
     HUB,

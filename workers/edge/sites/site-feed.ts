@@ -209,6 +209,7 @@ export const siteFeedRoutes = newRoutes().openapi(postFeed, async (c) => {
     proxy: {
       max_attempts: proxy.maxAttempts,
       retry_budget: proxy.retryPart,
+      protect_visits: true,
       private_endpoints: reachOf(deployment, null).mayBePrivate,
     },
     wait_ms: feedWaitMs(gossip.intervalMs),
