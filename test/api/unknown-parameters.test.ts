@@ -24,3 +24,22 @@ test("a write with an unknown parameter is refused, and changes nothing", async 
   expect((await send("GET", "/api/state/k?t=1")).status).toBe(404);
   expect((await send("PUT", "/api/state/k?scope=global", 1)).ok).toBe(true);
 });
+
+test("every write of the API refuses an unknown parameter, and none that it describes", async () => {
+  type Described = Record<string, { parameters?: { in: string; name: string }[] }>;
+  const edge = await startEdge();
+  const { paths } = (await (await edge.send("/openapi.json")).json()) as { paths: Record<string, Described> };
+  const writes = Object.entries(paths)
+    .filter(([path]) => /^\/(api|admin)\//.test(path))
+    .flatMap(([path, methods]) => Object.entries(methods).map(([method, about]) => ({ path, method, ...about })))
+    .filter(({ method }) => method !== "get");
+  const wrong: string[] = [];
+  for (const { path, method, parameters = [] } of writes) {
+    const known = parameters.flatMap((each) => (each.in === "query" ? `${each.name}=a&` : [])).join("");
+    const url = `${path.replace(/\{\w+\}/g, "a")}?${known}dry_runn=1`;
+    const answer = await edge.send(url, { method: method.toUpperCase(), role: "admin", body: "{}" });
+    if (!(await answer.text()).includes("query.dry_runn: is unknown")) wrong.push(`${method} ${path} ${answer.status}`);
+  }
+  expect(writes.length).toBeGreaterThan(30);
+  expect(wrong).toEqual([]);
+});
