@@ -25,6 +25,8 @@ export interface Deployed {
   readonly listed: readonly DeployedHub[] | null;
   /** The jurisdiction that each running region reports, or `none`. Edges of 0.3.0 report nothing. */
   readonly jurisdictions?: ReadonlyMap<string, string | null>;
+  /** The regions whose edge has answered, even if only to demand a token. */
+  readonly answering?: readonly string[];
   /** The software versions that the running regions report. */
   readonly versions?: readonly string[];
   /** The running `single_active` services. */
@@ -108,6 +110,7 @@ export async function deployedNow(
     previous: recorded && hubs.length > 0 ? { ...recorded, hubs } : null,
     listed,
     jurisdictions: new Map(reports.map(({ id, jurisdiction = null }) => [id, jurisdiction])),
+    answering: reports.flatMap(({ id, hasAnswered }) => (hasAnswered ? id : [])),
     versions: reports.flatMap(({ version }) => version ?? []),
     active: running?.url ? await activeAt(running.url, token).catch(() => []) : [],
     hasRequestHeaders: declarations.some(hasRequestHeaders),
@@ -134,10 +137,15 @@ export async function rejects(url: string, token: RegionAddress["token"]): Promi
 async function reportAt(
   url: string,
   token: RegionAddress["token"],
-): Promise<{ readonly jurisdiction: string | null; readonly version: string | undefined }> {
+): Promise<{
+  readonly jurisdiction: string | null;
+  readonly version: string | undefined;
+  readonly hasAnswered: boolean;
+}> {
   const response = await get(`${url}/health`, token).catch(() => null);
   const health = (await response?.json().catch(() => null)) as Partial<Health> | null | undefined;
-  return { jurisdiction: response?.headers.get("x-mpreg-jurisdiction") ?? null, version: health?.version };
+  const jurisdiction = response?.headers.get("x-mpreg-jurisdiction") ?? null;
+  return { jurisdiction, version: health?.version, hasAnswered: jurisdiction !== null || response?.status === 401 };
 }
 
 async function activeAt(url: string, token: RegionAddress["token"]): Promise<readonly ActiveService[]> {

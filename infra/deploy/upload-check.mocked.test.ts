@@ -214,3 +214,9 @@ test("a running region is not uploaded while neither a list nor a record names i
   expect(await check(EU, federation, { MPREG_CONFIRM: "0" })).toBeNull();
   expect(await check(EU)).toBeNull();
 });
+
+test("a region that demands a token for its health counts as running", async () => {
+  vi.spyOn(globalThis, "fetch").mockImplementation(async () => Response.json({}, { status: 401 }));
+  onTestFinished(() => void vi.restoreAllMocks());
+  expect(await check(EU)).toContain("no region listed its hubs");
+});

@@ -107,7 +107,7 @@ async function dataRefusal(deployable: Deployable, upload: Upload): Promise<stri
     return `This upload would leave data behind:\n${lossAdvice(losses, deployed, REMEDIES)}`;
   const isUnknown = deployed.listed === null && deployed.previous === null;
   // A script alone proves no hubs, because `wrangler secret put` creates one before the first upload.
-  const isRunning = Boolean(deployed.jurisdictions?.get(call.region ?? ""));
+  const isRunning = deployed.answering?.includes(call.region ?? "");
   if (isUnknown && isRunning && !leavesBehind && !acceptsLosses(env))
     return `${call.region} is running, but ${UNNOTICED} ${REMEDIES.toAsk} To go on in any case, put MPREG_CONFIRM=0 before this command.`;
   for (const loss of losses) warn(`left behind: ${loss}`);
