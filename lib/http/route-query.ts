@@ -187,10 +187,21 @@ const FILTERS = [
 ];
 const lettersOf = (name: string): string => name.toLowerCase().replace(/[-_]/g, "");
 
+const FILTER_LETTERS = FILTERS.map((filter) => ({ filter, letters: lettersOf(filter) }));
+
+/** Returns the filter that is at most one typo away from the name. */
+export function filterMeant(name: string): string | undefined {
+  const typed = lettersOf(name);
+  // The lengths spare each visit the comparisons for its other headers.
+  return FILTER_LETTERS.find(
+    ({ letters }) => Math.abs(letters.length - typed.length) <= 1 && editDistance(typed, letters) <= 1,
+  )?.filter;
+}
+
 /** Finds an unknown parameter that is one typo away from a filter. Without that filter, a route would be wrong. */
 export function misspeltFilter(ignored: readonly string[]): { readonly path: string; readonly message: string } | null {
   for (const name of ignored) {
-    const meant = FILTERS.find((filter) => editDistance(lettersOf(name), lettersOf(filter)) <= 1);
+    const meant = filterMeant(name);
     if (meant) return { path: `query.${name}`, message: `is unknown. Did you mean ${meant}?` };
   }
   return null;

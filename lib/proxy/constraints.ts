@@ -3,8 +3,9 @@ import { byLabel } from "../../hub-core/base/cluster-labels.ts";
 import type { Problem } from "../../hub-core/base/problem.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
 import { invalid } from "../http/problem.ts";
-import type { HeaderReader } from "../http/request-head.ts";
+import type { HeaderReader, NamedHeaders } from "../http/request-head.ts";
 import {
+  filterMeant,
   type ParameterName,
   type QueryFault,
   ROUTE_DEFAULTS,
@@ -42,12 +43,13 @@ const SET_BY: Readonly<Record<ParameterName, "steering header" | "header" | "pat
   explain: null,
 };
 
+const PREFIX = "x-mpreg-";
 const NAMES = Object.keys(SET_BY) as readonly ParameterName[];
 const STEERING = NAMES.filter((name) => SET_BY[name] === "steering header");
 const FILTERS = STEERING.filter((name) => name !== "sticky");
 const CONSTRAINTS = NAMES.filter((name) => SET_BY[name] === "header" || STEERING.includes(name)).map((name) => ({
   name,
-  header: `x-mpreg-${name.replaceAll("_", "-")}`,
+  header: `${PREFIX}${name.replaceAll("_", "-")}`,
 }));
 
 export const CONSTRAINT_HEADERS: Readonly<Record<string, string>> = Object.fromEntries(
@@ -59,18 +61,31 @@ const INVALID_POSITION = invalid([
   { path: `header.${POSITION_HEADER}`, message: "expected a latitude and a longitude in degrees, such as 1.35,103.82" },
 ]);
 
-export function readCall(url: URL, service: string, headers: HeaderReader): Problem | ProxyCall {
+export function readCall(url: URL, service: string, headers: Pick<NamedHeaders, "get" | "names">): Problem | ProxyCall {
   const path = requestedPath(url, service);
   if (!path) {
     const detail = `The path escapes the service ${service}. Resolve .. segments before you send the request.`;
     return { status: 400, code: "path_invalid", detail };
   }
+  const misspelt = misspeltHeader(headers.names);
+  if (misspelt) return misspelt;
   const query = constraintsOf(service, headers);
   if (Array.isArray(query)) return invalid(faultsOf(query));
   const stated = headers.get(POSITION_HEADER);
   const position = stated === null ? null : positionOf(stated);
   if (stated !== null && !position) return INVALID_POSITION;
   return passesOf(headers) < MAX_PASSES ? { path, query, position } : proxyLoop(service);
+}
+
+/** Without the filter that was meant, the call could reach a wrong cluster. Other unknown headers may be a newer client's. */
+function misspeltHeader(names: readonly string[]): Problem | null {
+  for (const name of names) {
+    if (!name.startsWith(PREFIX) || CONSTRAINTS.some(({ header }) => header === name)) continue;
+    const meant = filterMeant(name.slice(PREFIX.length));
+    if (meant)
+      return invalid([{ path: `header.${name}`, message: `is unknown. Did you mean ${CONSTRAINT_HEADERS[meant]}?` }]);
+  }
+  return null;
 }
 
 function positionOf(text: string): Coordinates | null {

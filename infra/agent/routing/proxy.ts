@@ -59,7 +59,7 @@ export class LocalProxy {
   async forward(segment: string, url: URL, incoming: Incoming): Promise<void> {
     const service = decode(segment);
     const { method, headers: given } = incoming;
-    const call = readCall(url, service, { get: (name) => textOf(given, name) });
+    const call = readCall(url, service, { get: (name) => textOf(given, name), names: given.names });
     if ("code" in call) throw errorOf(call);
     const { path, position } = call;
     const located = position && { lat: String(position.latitude), lon: String(position.longitude) };
