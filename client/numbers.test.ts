@@ -35,3 +35,21 @@ test("every write sends a bigint with all its digits", async () => {
   );
   expect(bodies).toEqual(Array(6).fill(expect.stringContaining(STORED)));
 });
+
+test.each([Number.NaN, Number.POSITIVE_INFINITY, { rates: [Number.NEGATIVE_INFINITY] }, new Date("no date")])(
+  "no write turns %s into null",
+  async (given) => {
+    const { mpreg, bodies } = clientWithBodies();
+    const { state } = mpreg;
+    const value = given as never;
+    for (const write of [
+      () => state.put("k", value),
+      () => state.put("k", value, { consistency: "eventual" }),
+      () => state.apply("k", { type: "mv", op: "set", value }),
+      () => state.update("k", () => value),
+      () => state.transaction({ writes: [{ op: "put", key: "k", value }] }),
+    ])
+      await expect(write()).rejects.toThrow(TypeError);
+    expect(bodies).toEqual([]);
+  },
+);

@@ -36,7 +36,10 @@ function isLargeInteger(token: string): boolean {
   return /^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token));
 }
 
-/** Like `JSON.stringify`, but prints a `bigint` as a number. `digitsOf` may choose the digits of any member. */
+/**
+ * Like `JSON.stringify`, but prints a `bigint` as a number, and throws a `TypeError` for a number or a date that would
+ * become null. `digitsOf` may choose the digits of any member.
+ */
 export function writeJson(
   value: unknown,
   digitsOf?: (holder: Record<string, unknown>, name: string, member: unknown) => string | undefined,
@@ -44,7 +47,13 @@ export function writeJson(
   let mark: string | undefined;
   const text = JSON.stringify(value, function (this: Record<string, unknown>, name, member: unknown) {
     const digits = digitsOf?.(this, name, member) ?? (typeof member === "bigint" ? String(member) : undefined);
-    if (digits === undefined) return member;
+    if (digits === undefined) {
+      // An invalid date has become null before this call.
+      const isLost =
+        typeof member === "number" ? !Number.isFinite(member) : member === null && this[name] instanceof Date;
+      if (!isLost) return member;
+      throw new TypeError(`${name || "the value"} is ${this[name]}, which JSON cannot hold: write null or a string`);
+    }
     // Node 20 lacks `JSON.rawJSON`.
     mark ??= randomUuid();
     return mark + digits;
