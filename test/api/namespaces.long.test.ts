@@ -54,6 +54,20 @@ test("a limited token can manage its own clusters, and cannot see, change or tak
   expect(unnamed).toMatchObject({ ...FORBIDDEN, detail: expect.stringContaining("payments, web-*") });
 });
 
+test("a limited token finds no service or cluster of another namespace in lists, totals and the topology", async () => {
+  const secret = { ...cluster("shop-2", "shop"), services: [{ name: "shop-launch" }] };
+  for (const each of [cluster("shop-1", "shop"), secret, cluster("pay-1", "payments")])
+    await call("POST", "/api/clusters", each, "operator");
+  const own = { name: "api", clusters: 1 };
+  expect((await call("GET", "/api/services?limit=1")).value).toMatchObject({ services: [own], next_cursor: null });
+  expect((await call("GET", "/api/services/api")).value).toMatchObject({ ...own, by_region: [{ clusters: 1 }] });
+  expect(await call("GET", "/api/services/shop-launch")).toMatchObject({ status: 404, code: "service_unknown" });
+  for (const path of ["/api/services", "/api/topology", "/api/topology/overview"]) {
+    expect(JSON.stringify(await call("GET", path)), path).toMatch(/^(?!.*shop).*"api"/);
+    expect(JSON.stringify(await call("GET", path, undefined, "viewer")), path).toContain("shop-launch");
+  }
+});
+
 test("a key's first segment is its namespace in reads, writes, lists and watches of strong and eventual keys", async () => {
   for (const key of ["shop/k", "payments/k"]) await call("PUT", `/api/state/${key}`, 1, "operator");
   for (const more of ["", "?consistency=eventual"]) {

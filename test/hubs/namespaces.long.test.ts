@@ -24,9 +24,6 @@ import {
 
 const KEY = "the key that signs the tokens of both teams";
 const NAMES = /payroll[\w-]*/gi;
-/** SECURITY.md grants the topology, which has the ids of all clusters. */
-const TOPOLOGY = /^getTopology/;
-const CLUSTER_ID = /^payroll-(checkout|drained|failed|refusing|rare|web-\d|db-\d)$/;
 const SHOP = { namespaces: ["shop"] };
 
 let planet: BoundRegions;
@@ -96,8 +93,7 @@ async function search(send: Send, calls: readonly Call[]) {
   for (const asked of calls) {
     const text = await send(asked);
     const known = namesIn(JSON.stringify(asked));
-    const isGranted = (name: string) => TOPOLOGY.test(asked.operation) && CLUSTER_ID.test(name);
-    const names = namesIn(text).filter((name) => !known.includes(name) && !isGranted(name));
+    const names = namesIn(text).filter((name) => !known.includes(name));
     if (names.length > 0) found.push(`${asked.method} ${asked.path}: ${names.join(" ")}`);
     showsShop ||= text.includes("shop-checkout") && !JSON.stringify(asked).includes("shop-checkout");
   }
@@ -153,6 +149,7 @@ beforeAll(async () => {
   const url = `http://127.0.0.1:${await listen(server, 0)}`;
   [shop, payroll] = await Promise.all([createTeam("shop", url), createTeam("payroll", url)]);
   await actFor("payroll", call("registerCluster", {}, registration(payroll, "rare")));
+  await actFor("payroll", call("registerCluster", {}, registration(payroll, "payroll-service")));
   const times = ["shop-checkout", "regional-eu"].map((to) => ({ from: "payroll-checkout", to, rtt_ms: 3 }));
   await actFor("payroll", call("reportLatency", {}, times));
 }, 120_000);

@@ -1,15 +1,15 @@
 /** Builds the response of `GET /api/topology/overview`, whose size does not depend on the number of clusters. */
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
-import { covers, type Namespaces } from "../../base/namespaces.ts";
+import type { Namespaces } from "../../base/namespaces.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import { DEFAULT_NAMESPACE, type RegionId } from "../../base/types.ts";
 import type { ClusterState } from "../../base/wire/catalog.ts";
 import type { HubGraph } from "./hub-graph.ts";
-import { clusterNode, hubEdge, hubNode, type TopologyAnswer, type TopologyNode } from "./paths.ts";
+import { clusterNode, clustersWithin, hubEdge, hubNode, type TopologyAnswer, type TopologyNode } from "./paths.ts";
 import type { Focus } from "./question.ts";
 
 interface OverviewNode extends TopologyNode {
-  /** Only for the clusters of the caller's namespaces. */
+  /** Only for clusters. */
   readonly namespace?: string;
   readonly reason?: string;
   readonly state_since_at?: string;
@@ -49,15 +49,16 @@ const MOST_NAMES = 20;
 export function overviewOf(view: CatalogView, graph: HubGraph, focus: Focus, within: Namespaces): Overview {
   const listed = new Map<string, OverviewNode>();
   let characters = 0;
-  for (const cluster of mostTelling(view, focus)) {
-    const node = nodeOf(cluster, within);
+  const clusters = clustersWithin(view, within);
+  for (const cluster of mostTelling(clusters, focus)) {
+    const node = nodeOf(cluster);
     listed.set(node.id, node);
     characters += JSON.stringify(node).length;
     if (characters > CLUSTER_CHARACTERS) break;
   }
   const isShown = (end: number): boolean => graph.hubs[end]?.tier !== "local" || graph.hubs[end].hubId === focus.node;
   const edges = graph.edges.filter(({ a, b }) => graph.edges.length <= MOST_EDGES || isShown(a) || isShown(b));
-  const omitted = omittedFrom(listed, view, within);
+  const omitted = omittedFrom(listed, clusters);
   const byId = (a: OverviewNode, b: OverviewNode): number => (a.id < b.id ? -1 : 1);
   return {
     nodes: [...Array.from(view.hubs(), hubNode).sort(byId), ...[...listed.values()].sort(byId)],
@@ -70,10 +71,10 @@ export function overviewOf(view: CatalogView, graph: HubGraph, focus: Focus, wit
  * Orders the clusters for a list that may end anywhere. The chosen one and one of each state in each region come first,
  * then the chosen region. Faulty clusters precede healthy ones, and regions take turns.
  */
-function mostTelling(view: CatalogView, { region, node }: Focus): ClusterView[] {
+function mostTelling(clusters: readonly ClusterView[], { region, node }: Focus): ClusterView[] {
   const seen = new Map<string, number>();
   const ranked: { readonly cluster: ClusterView; readonly rank: number }[] = [];
-  for (const cluster of view.clusters()) {
+  for (const cluster of clusters) {
     const { record, vouched } = cluster;
     const kind = kindOf(cluster);
     const turn = seen.get(kind) ?? 0;
@@ -89,19 +90,19 @@ function kindOf({ record, vouched }: ClusterView): string {
   return `${record.region} ${record.state} ${vouched}`;
 }
 
-function nodeOf(cluster: ClusterView, within: Namespaces): OverviewNode {
+function nodeOf(cluster: ClusterView): OverviewNode {
   const { namespace, reason, state, stateSince } = cluster.record;
   const details = { namespace, ...(state !== "passing" && { reason, state_since_at: isoTime(stateSince) }) };
-  return { ...clusterNode(cluster), ...(covers(within, namespace) && details) };
+  return { ...clusterNode(cluster), ...details };
 }
 
-function omittedFrom(listed: ReadonlyMap<string, unknown>, view: CatalogView, within: Namespaces): Omitted {
+function omittedFrom(listed: ReadonlyMap<string, unknown>, clusters: readonly ClusterView[]): Omitted {
   const counts = new Map<string, Omitted["clusters"][number]>();
   const served = new Set<string>();
   const critical = new Map<string, Set<RegionId>>();
-  for (const cluster of view.clusters()) {
+  for (const cluster of clusters) {
     const { clusterId, region, state, namespace, services } = cluster.record;
-    const prefix = namespace !== DEFAULT_NAMESPACE && covers(within, namespace) ? `${namespace}/` : "";
+    const prefix = namespace !== DEFAULT_NAMESPACE ? `${namespace}/` : "";
     for (const { name } of services) {
       const service = prefix + name;
       if (state === "passing" || state === "warning") served.add(service);

@@ -1,5 +1,6 @@
 /** Builds the responses of `GET /api/paths` and `GET /api/topology`. */
 import type { CatalogView, ClusterView, HubView } from "../../base/machine/catalog-view.ts";
+import { covers, type Namespaces } from "../../base/namespaces.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { Coordinates, HubId, RegionId, Tier } from "../../base/types.ts";
 import type { ClusterState, MemberState } from "../../base/wire/catalog.ts";
@@ -83,9 +84,13 @@ function describe(graph: HubGraph, path: NodePath): PathAnswer {
 }
 
 /** Returns all hubs and clusters as nodes, and the links between them as edges. */
-export function answerTopology(view: CatalogView, graph: HubGraph): Reply<TopologyAnswer> {
+export function clustersWithin(view: CatalogView, within: Namespaces): ClusterView[] {
+  return [...view.clusters()].filter(({ record }) => covers(within, record.namespace));
+}
+
+export function answerTopology(view: CatalogView, graph: HubGraph, within: Namespaces): Reply<TopologyAnswer> {
   const hubs = [...view.hubs()].sort((a, b) => (a.hubId < b.hubId ? -1 : 1));
-  const clusters = [...view.clusters()].sort((a, b) => (a.record.clusterId < b.record.clusterId ? -1 : 1));
+  const clusters = clustersWithin(view, within).sort((a, b) => (a.record.clusterId < b.record.clusterId ? -1 : 1));
   return answered({
     nodes: [...hubs.map(hubNode), ...clusters.map(clusterNode)],
     edges: [...graph.edges.map((edge) => hubEdge(graph, edge)), ...clusters.map(clusterEdge)],

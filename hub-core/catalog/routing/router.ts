@@ -106,7 +106,7 @@ export function askRouter(router: Router, request: RouterRequest, now: Millis): 
     case "paths":
       return answerPaths(...router.network, request.from, request.to, request.k);
     case "topology":
-      if (!request.overview) return answerTopology(...router.network);
+      if (!request.overview) return answerTopology(...router.network, request.within ?? null);
       return answered(overviewOf(...router.network, request.overview, request.within ?? null));
     default:
       return unreachable(request);

@@ -110,7 +110,12 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
     answerBytes: (hub, { name }) => countClusters(hub, name) * LINE_BYTES,
     answer: (hub, request, ctx, asked) => answer(hub, forCaller(request, asked), ctx),
   },
-  "service-list": { ...CATALOG_LISTING, access: "shared", answerBytes: pageOfLines, answer },
+  "service-list": {
+    ...CATALOG_LISTING,
+    access: "filtered",
+    answerBytes: pageOfLines,
+    answer: (hub, request, ctx, asked) => answer(hub, forCaller(request, asked), ctx),
+  },
   "registry-status": { ...CATALOG_LISTING, isRegional: true, access: "shared", agents: true, answer },
   "registry-logs": { ...LISTING, access: "unlimited-token", answer },
   "hub-remove": {

@@ -109,7 +109,7 @@ export const ROUTE_RULES: RulesByKind<Hub, RouteRequest, StepContext> = {
   },
   topology: {
     ...CATALOG_LISTING,
-    access: "shared",
+    access: "filtered",
     answer: ({ router, now }, request, _, asked) => askRouter(router, forCaller(request, asked), now),
   },
   mirror: {

@@ -4,6 +4,7 @@ import { type FailingEndpoint, shownFaults } from "../../../base/checks/endpoint
 import { writtenCheckOptions } from "../../../base/checks/options.ts";
 import { type ByLabel, byLabel, labelOf } from "../../../base/cluster-labels.ts";
 import type { CatalogView, ClusterView, HubView } from "../../../base/machine/catalog-view.ts";
+import { covers, type Namespaces } from "../../../base/namespaces.ts";
 import { greatCircleKm } from "../../../base/network/great-circle.ts";
 import type { Listing } from "../../../base/problem.ts";
 import { isoTime } from "../../../base/time/iso-time.ts";
@@ -308,17 +309,17 @@ export function withSecrets(answer: ClusterAnswer, { checkOptions }: ClusterReco
   return { ...answer, health_check: { url, interval_ms, timeout_ms, ...writtenCheckOptions(checkOptions) } };
 }
 
-export function serviceAnswer(catalog: CatalogView, name: string): ServiceAnswer {
-  const offers = offersOf(catalog, name);
+export function serviceAnswer(catalog: CatalogView, name: string, within: Namespaces): ServiceAnswer {
+  const offers = offersOf(catalog, name, within);
   const { clusters, healthy, capacity, load } = serviceTotals(offers);
   const regions = [...new Set(offers.map(({ cluster }) => cluster.record.region))].sort();
   return { name, clusters, healthy, regions, capacity, load };
 }
 
 /** Returns a service's totals, broken down by region and by cluster. */
-export function serviceDetail(catalog: CatalogView, name: string): ServiceDetail {
-  const offers = offersOf(catalog, name);
-  const summary = serviceAnswer(catalog, name);
+export function serviceDetail(catalog: CatalogView, name: string, within: Namespaces): ServiceDetail {
+  const offers = offersOf(catalog, name, within);
+  const summary = serviceAnswer(catalog, name, within);
   return {
     ...summary,
     by_region: summary.regions.map((region) => ({
@@ -400,8 +401,9 @@ function regionAnswers(summaries: Iterable<SummaryRecord>): RegionAnswer[] {
   }));
 }
 
-function offersOf(catalog: CatalogView, name: string): Offer[] {
-  const offers = [...catalog.clustersOffering(name)].flatMap((cluster) =>
+function offersOf(catalog: CatalogView, name: string, within: Namespaces): Offer[] {
+  const clusters = [...catalog.clustersOffering(name)].filter(({ record }) => covers(within, record.namespace));
+  const offers = clusters.flatMap((cluster) =>
     cluster.record.services.filter((service) => service.name === name).map((service) => ({ cluster, service })),
   );
   return offers.sort((a, b) => (a.cluster.record.clusterId < b.cluster.record.clusterId ? -1 : 1));

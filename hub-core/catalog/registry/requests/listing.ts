@@ -61,18 +61,18 @@ export function listClusters(
 
 export function listServices(
   catalog: Catalog,
-  asked: Pick<ClusterFilter, "cursor" | "limit">,
+  { within = null, ...asked }: Pick<ClusterFilter, "cursor" | "limit" | "within">,
 ): Reply<RegistryAnswers["service-list"]> {
-  const { ids, next } = page([...catalog.services()].sort(), { limit: MAX_PAGE, ...asked }, () => true);
-  const services = ids.map((name) => serviceAnswer(catalog, name));
+  const isVisible = (name: string): boolean =>
+    within === null || [...catalog.clustersOffering(name)].some(({ record }) => covers(within, record.namespace));
+  const { ids, next } = page([...catalog.services()].sort(), { limit: MAX_PAGE, ...asked }, isVisible);
+  const services = ids.map((name) => serviceAnswer(catalog, name, within));
   return answered({ services, next_cursor: next, catalog_version: catalog.version });
 }
 
-/** The totals count all namespaces, as in the list of services. */
 export function getService(catalog: Catalog, name: string, within: Namespaces = null): Reply<ServiceDetail> {
-  const detail = serviceDetail(catalog, name);
-  const offered_by = detail.offered_by.filter(({ namespace }) => covers(within, namespace));
-  if (detail.clusters > 0) return answered({ ...detail, offered_by });
+  const detail = serviceDetail(catalog, name, within);
+  if (detail.clusters > 0) return answered(detail);
   return refused(404, "service_unknown", `No cluster offers a service named "${name}".`);
 }
 

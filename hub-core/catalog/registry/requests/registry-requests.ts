@@ -63,7 +63,7 @@ export type RegistryRequest =
   | { readonly kind: "registry-logs" }
   | ({ readonly kind: "cluster-list" } & ClusterFilter)
   | ({ readonly kind: "cluster-get"; readonly handover?: Handover } & OfCluster)
-  | { readonly kind: "service-list"; readonly cursor?: string | undefined; readonly limit?: number | undefined }
+  | ({ readonly kind: "service-list" } & Pick<ClusterFilter, "cursor" | "limit" | "within">)
   | { readonly kind: "service-get"; readonly name: string; readonly within?: Namespaces }
   | { readonly kind: "hub-remove"; readonly hubId: HubId; readonly idempotencyKey?: string | undefined }
   | ClusterWrite;
