@@ -18,8 +18,11 @@ export interface StatedVisitor {
   readonly address: string | null;
 }
 
-/** The caller is the visitor. `peer` is null on Cloudflare, and `mount` is what precedes `/proxy` in the caller's path. */
-export function visitOfCaller(request: ProxyRequest, peer: string | null, mount = ""): Visit {
+/**
+ * The caller is the visitor. `peer` is null on Cloudflare, and `mount` is what precedes `/proxy` in the caller's path.
+ * Only a trusted peer may name the host and the scheme.
+ */
+export function visitOfCaller(request: ProxyRequest, peer: string | null, mount = "", isTrusted = true): Visit {
   const { id, method, headers, url, path, hasOwnToken } = request;
   // Trust `cf-connecting-ip` only on Cloudflare. Elsewhere any client can set it.
   const address = peer ?? headers.get("cf-connecting-ip");
@@ -34,7 +37,7 @@ export function visitOfCaller(request: ProxyRequest, peer: string | null, mount 
     path: mount + url.pathname,
     search: path.search,
     address,
-    mayFollowProxy: peer !== null || address === null,
+    mayFollowProxy: peer === null ? address === null : isTrusted,
     hasOwnToken,
   };
 }

@@ -25,7 +25,7 @@ export interface Visit {
   readonly search: string;
   /** The visitor's IP address, if it is known. */
   readonly address: string | null;
-  /** True if the request has not come through Cloudflare, so that a proxy of the operator may be in front. */
+  /** True if the request has come neither through Cloudflare nor from an untrusted peer, so that a proxy of the operator may be in front. */
   readonly mayFollowProxy?: boolean;
   /** True if the caller that states the visitor has come over HTTP, so that a cache may lie in between. */
   readonly mayPassCache?: boolean;

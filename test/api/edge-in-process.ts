@@ -49,7 +49,7 @@ export interface Edge {
   send(
     /** A path or a full URL. */
     path: string,
-    init?: { method?: string; role?: Role; body?: string; headers?: Record<string, string> },
+    init?: { method?: string; role?: Role; body?: string; headers?: Record<string, string>; peer?: string },
   ): Promise<Response>;
   /** Everything that a request could have changed. */
   catalog(restMs?: number): unknown;
@@ -124,6 +124,7 @@ export async function startEdge(
     catalogFeeds: new CatalogFeeds(),
     sharedPolls: new SharedPolls(),
     tunnels: null,
+    trustedProxies: "",
     tunnelUrl: null,
     reporter: {
       unreachable: (clusterId) => void lone.ask({ kind: "cluster-check", clusterId }),
@@ -155,12 +156,13 @@ export async function startEdge(
     hub,
     bindings,
     ask: (question) => lone.ask(question),
-    send: async (path, { method = "GET", role, body, headers = {} } = {}) => {
+    send: async (path, { method = "GET", role, body, headers = {}, peer } = {}) => {
       const all = new Headers(headers);
       if (role) all.set("authorization", `Bearer ${tokens.get(role)}`);
       if (body !== undefined && !all.has("content-type")) all.set("content-type", "application/json");
       const caller = anyone(requestIdOf(all), continued(all));
       const request = new Request(new URL(path, "http://127.0.0.1:8080"), { method, headers: all, body: body ?? null });
+      if (peer) Object.assign(request, { cf: { clientIp: peer } });
       const asking: EdgeBindings = {
         ...bindings,
         caller,

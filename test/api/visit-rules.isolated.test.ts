@@ -84,6 +84,24 @@ test.each([
   },
 );
 
+test.each([
+  ["a stranger", "198.51.100.7", "", false],
+  ["a proxy on its own machine", "127.0.0.1", "", true],
+  ["a listed proxy", "10.0.0.1:4711", "10.0.0.0/8", true],
+  ["a peer that its list lacks", "127.0.0.1", "10.0.0.0/8", false],
+])(
+  "a node lets %s at %s with the list %j name the host and the URL: %s",
+  async (_, peer, trustedProxies, isTrusted) => {
+    const { edge } = await edgeWithShop();
+    const fetch = vi.fn(async (_: string, _init: { headers: Headers }) => new Response());
+    Object.assign(edge.bindings, { clusters: { fetch }, trustedProxies });
+    const headers = { "x-forwarded-host": "other.example", "x-forwarded-proto": "https", "x-original-url": "/admin" };
+    await edge.send("/proxy/shop/", { headers, peer });
+    const sent = Object.keys(headers).map((name) => fetch.mock.lastCall?.[1].headers.get(name));
+    expect(sent).toEqual(isTrusted ? Object.values(headers) : ["127.0.0.1:8080", "http", null]);
+  },
+);
+
 /** A browser's form, sent by a client with two edges. Returns the response, and the edges that were asked. */
 async function postedTo(service: string): Promise<[Response, string]> {
   const { edge } = await edgeWithShop();

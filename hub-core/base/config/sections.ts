@@ -815,7 +815,7 @@ export const NODE_SETTINGS = group({
     schema: z.array(addressOrNetwork).max(64),
     default: [],
     meaning:
-      "Addresses or networks of the proxies in front of a node. Its sites, and the [splits](../guides/ROUTING.md#splits) of its API, accept `X-Forwarded-For` and `X-Forwarded-Proto` only from these proxies.",
+      "Addresses or networks of the proxies in front of a node. Its sites, and the [splits](../guides/ROUTING.md#splits) of its API, accept `X-Forwarded-For` and `X-Forwarded-Proto` only from these proxies. So does its `/proxy` with `X-Forwarded-Host` and `X-Forwarded-Proto`.",
   }),
   advertiseUrl: setting("network.advertise_url", {
     schema: httpUrl(),

@@ -149,6 +149,10 @@ class Bindings implements EdgeBindings {
     return env.TUNNELS ? env : null;
   }
 
+  get trustedProxies(): string {
+    return this.#scope.env.MPREG_TRUSTED_PROXIES ?? "";
+  }
+
   get tunnelUrl(): string | null {
     return this.#scope.env.MPREG_TUNNEL_URL || null;
   }

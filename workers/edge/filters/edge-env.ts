@@ -62,6 +62,8 @@ export interface EdgeBindings extends RoutingAccess {
   readonly findPlace: PlaceFinder;
   /** The binding through which the proxy reaches clusters. Null means the global `fetch`. */
   readonly clusters: Fetcher | null;
+  /** A node's `network.trusted_proxies`, with spaces between the entries. */
+  readonly trustedProxies: string;
   /** The gateway's address for agents. */
   readonly tunnelUrl: string | null;
   /** The console's static files, or null if they were not deployed. */

@@ -15,15 +15,20 @@ const OWN_MACHINE = ["127.0.0.1", "::1"];
 export function clientAddressOf(headers: HeaderReader, cf: Request["cf"], trustedProxies = ""): string | null {
   const peer = peerOf(cf);
   if (peer === null) return clientOf(headers);
-  // A proxy on the node's own machine has always named its clients in this way, without being listed.
-  if (trustedProxies === "") return (OWN_MACHINE.includes(peer) ? clientOf(headers) : null) ?? networkOf(peer);
-  const proxies = trustedProxies.split(" ");
-  const isTrusted = (address: string): boolean => proxies.some((proxy) => overlap(proxy, address));
+  const isTrusted = (address: string): boolean => isTrustedProxy(address, trustedProxies);
   if (!isTrusted(peer)) return networkOf(peer);
+  // An unlisted proxy may pass on a client's own `x-forwarded-for`.
+  if (trustedProxies === "") return clientOf(headers) ?? networkOf(peer);
   // Each proxy appends its own peer, so the entries before the last untrusted one come from the client.
   const chain = (headers.get("x-forwarded-for") ?? "").split(",").slice(-MOST_PROXIES).map(withoutPort);
   const client = chain.findLast((address) => !isAddress(address) || !isTrusted(address)) ?? chain[0];
   return client && isAddress(client) ? networkOf(client) : (clientOf(headers) ?? networkOf(peer));
+}
+
+/** Without a list, a node trusts a proxy on its own machine. */
+export function isTrustedProxy(address: string, trustedProxies: string): boolean {
+  if (trustedProxies === "") return OWN_MACHINE.includes(address);
+  return trustedProxies.split(" ").some((proxy) => overlap(proxy, address));
 }
 
 /** Some load balancers add the port, which changes with each connection. */

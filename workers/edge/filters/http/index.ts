@@ -14,7 +14,7 @@ export {
 } from "./body-limit.ts";
 export { type Check, checkOf } from "./check.ts";
 export { choice } from "./choice.ts";
-export { clientAddressOf } from "./client-address.ts";
+export { clientAddressOf, isTrustedProxy } from "./client-address.ts";
 export { clientOf, clientRefusal } from "./client-rate.ts";
 export { crossOrigin, proxyPreflight } from "./cross-origin.ts";
 export { failed, unknownRoute } from "./errors.ts";

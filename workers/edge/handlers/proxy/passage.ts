@@ -26,7 +26,14 @@ import { FetchTransport } from "../../../base/proxy/transport.ts";
 import { opens } from "../../filters/auth/index.ts";
 import type { Call, EdgeBindings } from "../../filters/edge-env.ts";
 import { networkOf } from "../../filters/http/client-rate.ts";
-import { defect, type HeaderReader, type HttpProblem, type RequestHead } from "../../filters/http/index.ts";
+import {
+  defect,
+  type HeaderReader,
+  type HttpProblem,
+  isTrustedProxy,
+  type RequestHead,
+} from "../../filters/http/index.ts";
+import { isForwarded } from "../../hub-client/index.ts";
 import { questionOf } from "../routing/route/index.ts";
 import { CANDIDATES } from "./destinations.ts";
 import { getsSecrets, identifyForSecrets } from "./secrets.ts";
@@ -123,7 +130,10 @@ function arrivalOf(
     return { rules: FETCH_RULES, visit: visitOfStated(asked, stated, !env.binding), prefix: "", clientAddress };
   }
   const mount = addressed === null ? "" : `/hubs/${encodeURIComponent(addressed)}`;
-  const visit = visitOfCaller(asked, peerOf(request.cf), mount);
+  const peer = peerOf(request.cf);
+  // Another edge passes on the headers of any caller, even if it runs on this machine.
+  const isTrusted = peer !== null && !isForwarded(env.handover) && isTrustedProxy(peer, env.trustedProxies);
+  const visit = visitOfCaller(asked, peer, mount, isTrusted);
   return { rules: PROXY_RULES, visit, prefix: mount + path.prefix, clientAddress: env.clientAddress };
 }
 
