@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
 import { createServer as createSecureServer } from "node:https";
@@ -6,9 +7,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { tunnelUrl } from "../../hub-core/base/network/endpoint-address.ts";
+import { parseClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import { CertificateAuthority, selfSigned } from "../../test/hubs/certificates.ts";
 import { CLOSED_PORT } from "../../test/ports.ts";
 import { awaitedOf, hasChanged, loadIn, type Probe, probeService, reportOf } from "./probe.ts";
+import { ServiceChecks } from "./service-checks.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "mpreg-probe-"));
 const servers: Server[] = [];
@@ -95,6 +98,35 @@ test("behind a tunnel, a service without a health URL is healthy while one endpo
     reason: `cannot connect to ${closed}: does anything listen there?; ${secure} does not speak TLS: should it begin with http://?`,
   });
   expect(await probeService(service)).toMatchObject({ healthy: true, isChecked: false });
+});
+
+/** Returns a function that runs the checks of a service without `health`. */
+function uncheckedAt(...ports: number[]): () => Promise<Probe | undefined> {
+  const cluster = { id: "a", endpoints: ports.map((port) => `http://127.0.0.1:${port}`) };
+  const file = parseClusterFile(JSON.stringify({ cluster, services: [{ name: "shop" }] }), {});
+  if (!file.ok) throw new Error("the cluster file is invalid");
+  const checks = new ServiceChecks(file.value);
+  return async () => {
+    const [probe] = await checks.read("complete");
+    checks.reset();
+    return probe;
+  };
+}
+
+test("a service without a health URL is unhealthy while its endpoints have stopped listening", async () => {
+  const server = createServer();
+  const port = await portOf(server);
+  const [alone, besideUnreached] = [uncheckedAt(port), uncheckedAt(port, CLOSED_PORT)];
+  const accepted: unknown[] = [];
+  server.on("connection", (socket) => socket.on("close", () => accepted.push(socket)));
+  for (const read of [alone, besideUnreached]) expect(await read()).toMatchObject({ healthy: true });
+  await expect.poll(() => accepted).toHaveLength(2);
+  await once(server.close(), "close");
+  const url = `http://127.0.0.1:${port}`;
+  await expect.poll(alone).toMatchObject({ healthy: false, reason: `${url} no longer accepts connections` });
+  await expect.poll(besideUnreached).toMatchObject({ healthy: true, failing: [{ url }] });
+  server.listen(port, "127.0.0.1");
+  await expect.poll(alone).toMatchObject({ healthy: true });
 });
 
 test("a drain does not wait for the unknown requests of services that have all failed", () => {

@@ -7,6 +7,7 @@ import type { Registration } from "../../hub-core/services/declaration/registrat
 import { type ServiceHosts, visitorOf } from "../../hub-core/services/declaration/service-hosts.ts";
 import type { ClusterFile, OfferedService } from "../../hub-core/services/files/cluster-file.ts";
 import { check, checkConnection } from "./check.ts";
+import type { Listeners } from "./listeners.ts";
 import { type CheckRules, RepeatedCheck } from "./repeated-check.ts";
 
 export interface Probe {
@@ -52,7 +53,7 @@ interface Endpoints extends Pick<ClusterFile, "tunnel"> {
 
 /**
  * A service is healthy while one endpoint passes. Hubs cannot see the endpoints of a tunnel, so those must at least accept
- * connections.
+ * connections. Other endpoints without a health check pass until they stop listening.
  */
 export class ServiceProber {
   readonly #service: OfferedService;
@@ -62,8 +63,15 @@ export class ServiceProber {
   readonly #health: readonly HealthUrl[];
   /** Set if the load has a URL of its own. */
   readonly #load: RepeatedCheck | null;
+  /** Set if nothing else checks the service. */
+  readonly #listeners: Listeners | undefined;
 
-  constructor(service: OfferedService, file: Endpoints | undefined, rules: Omit<CheckRules, "hasQueue">) {
+  constructor(
+    service: OfferedService,
+    file: Endpoints | undefined,
+    rules: Omit<CheckRules, "hasQueue">,
+    listeners?: Listeners,
+  ) {
     const { capacity, check: health, load } = service;
     this.#service = service;
     this.#isTunnelled = Boolean(file?.tunnel);
@@ -78,6 +86,7 @@ export class ServiceProber {
     const urls = health ? checkedUrls(health.url, this.#addresses) : new Map(file?.tunnel?.map((url) => [url, [url]]));
     this.#health = Array.from(urls, ([url, decided]) => ({ url, decided, checks: repeated() }));
     this.#load = load === null || load === health?.url ? null : repeated();
+    this.#listeners = urls.size === 0 ? listeners : undefined;
   }
 
   /** Checks every URL once. */
@@ -86,6 +95,7 @@ export class ServiceProber {
     const endpoints = this.#addresses.map((url) => ({ url }));
     const cluster = { services: [this.#service], endpoints, isTunnelled: this.#isTunnelled };
     const visitorAt = (url: string): HttpCheck["visitor"] => visitorOf(url, health?.host, cluster, hosts);
+    for (const url of this.#addresses) this.#listeners?.test(url);
     await Promise.all([
       load !== null && this.#load?.run((patience) => check(load, { visitor: visitorAt(load), patience })),
       ...this.#health.map(({ url, checks }) =>
@@ -106,11 +116,16 @@ export class ServiceProber {
     const all = this.#health.map(({ checks }) => checks);
     const passed = all.find(({ problem }) => problem === null);
     const told = load === null ? null : (this.#load ?? passed ?? all[0]);
-    const reason = passed ? null : all.map(({ problem }) => problem).join("; ") || null;
+    const listeners = this.#listeners;
+    const problemAt = (address: string): string | null | undefined =>
+      listeners
+        ? listeners.problemAt(address)
+        : this.#health.find(({ decided }) => decided.includes(address))?.checks.problem;
+    const problems = listeners ? this.#addresses.map(problemAt) : all.map(({ problem }) => problem);
+    const reason = problems.includes(null) ? null : problems.join("; ") || null;
     const failing = this.#registered.flatMap((url, index) => {
-      const problem = this.#health.find(({ decided }) => decided.includes(this.#addresses[index] as string))?.checks
-        .problem;
-      return passed && problem ? [{ url, reason: problem }] : [];
+      const problem = problemAt(this.#addresses[index] as string);
+      return !reason && problem ? [{ url, reason: problem }] : [];
     });
     return {
       name,

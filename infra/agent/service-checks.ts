@@ -5,6 +5,7 @@ import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { ServiceHosts } from "../../hub-core/services/declaration/service-hosts.ts";
 import type { ClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import { within } from "../../lib/waits.ts";
+import { Listeners } from "./listeners.ts";
 import { type Probe, ServiceProber } from "./probe.ts";
 
 /** As at a hub, a doubtful result is checked again after this time. */
@@ -36,6 +37,8 @@ export class ServiceChecks {
   /** The hub's `registry.unhealthy_threshold`. */
   threshold = UNHEALTHY_THRESHOLD;
   readonly #file: ClusterFile;
+  /** Outlasts a reset, after which a dead endpoint would look like one that was never reached. */
+  readonly #listeners = new Listeners(() => this.#gotResult());
   #entries: readonly Entry[] = [];
   #readAt = Number.NEGATIVE_INFINITY;
   #hasUnread = false;
@@ -62,7 +65,7 @@ export class ServiceChecks {
     for (const { prober } of this.#entries) prober.close();
     const rules = { threshold: () => this.threshold, onLateAnswer: () => this.#gotResult() };
     this.#entries = this.#file.services.map((service) => ({
-      prober: new ServiceProber(service, this.#file, rules),
+      prober: new ServiceProber(service, this.#file, rules, this.#listeners),
       ownIntervalMs: service.check?.interval_ms,
       dueAt: 0,
       running: null,

@@ -117,7 +117,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "services[].weight": "The relative share of clients among equally good clusters.",
   "services[].capacity": "The number of concurrent requests that the service can handle.",
   "services[].health":
-    "The [check](SITES-FILE.md#checks) that the agent runs. Without it, the service always counts as healthy.",
+    "The [check](SITES-FILE.md#checks) that the agent runs. Without it, an HTTP endpoint fails while it refuses connections, provided that it has accepted one from this agent.",
   "services[].load":
     "The URL at which the service [reports its load](../guides/AGENT.md#reporting-load). The default is the `health` URL.",
   "services[].promote":

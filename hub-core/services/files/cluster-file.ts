@@ -43,7 +43,7 @@ type Input = z.infer<typeof clusterFileSchema>;
 export interface OfferedService {
   readonly name: string;
   readonly capacity: number | null;
-  /** The check that the agent runs. If null, the service always counts as healthy. */
+  /** The check that the agent runs. If null, the service is healthy until its endpoints stop listening. */
   readonly check: HealthCheck | null;
   /** URL from which the agent reads the service's load. Defaults to the health URL. */
   readonly load: string | null;
