@@ -15,7 +15,7 @@ import type { HubId, RegionId } from "../../hub-core/base/types.ts";
 import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { type OutgoingCalls, outgoingCallsOf } from "../../lib/outgoing-calls.ts";
 import { DeploymentError, type Env, jsonVariable } from "./env.ts";
-import { federationOf } from "./federation.ts";
+import { defaultOutgoingCalls, federationOf } from "./federation.ts";
 
 export interface Deployment {
   readonly federation: Federation;
@@ -58,7 +58,7 @@ export function readDeployment(env: Env): Deployment {
     lean: new Set(only === null ? hosted.flatMap((id) => leanHubsOf(federation, id)) : []),
     avoidsOpenCalls: !env.MPREG_SELF_HOSTED && federation.settings.network.restMs > 0,
     regionUrls,
-    outgoingCalls: outgoingCallsOf(env.MPREG_OUTGOING_CALLS, "all"),
+    outgoingCalls: outgoingCallsOf(env.MPREG_OUTGOING_CALLS, defaultOutgoingCalls()),
     protocolVersion: protocolVersionOf(env),
     hubConfig: (id) => {
       const config = hubConfigOf(federation, id, (regionId) => regionUrls.get(regionId) ?? "");

@@ -5,6 +5,7 @@ import {
   type ResolvedAhead,
   withoutPlaceholders,
 } from "../../hub-core/base/config/index.ts";
+import type { OutgoingCalls } from "../../lib/outgoing-calls.ts";
 import { bundled } from "./bundled.ts";
 import { DeploymentError, type Env, jsonVariable, variables } from "./env.ts";
 
@@ -12,6 +13,12 @@ export interface Bundled {
   /** The federation file. */
   readonly text: string;
   readonly resolved: ResolvedAhead | null;
+  /** Set by a build for `wrangler dev`, which otherwise runs the same script as production. */
+  readonly outgoingCalls?: OutgoingCalls;
+}
+
+export function defaultOutgoingCalls(): OutgoingCalls {
+  return bundled.outgoingCalls ?? "all";
 }
 
 let parser: typeof import("./parser.ts") | undefined;

@@ -87,8 +87,11 @@ function wranglerReadsEntry(): boolean {
 const reason = await refusal();
 if (reason === null) {
   await buildConsole();
-  if (entry !== null && split) await writeScript(dirname(entry), await regionScript(await readText(folder.federation)));
-  else if (entry !== null) {
+  if (entry !== null && split) {
+    const isLocal = process.env.WRANGLER_COMMAND === "dev";
+    const calls = isLocal ? outgoingCallsOf(process.env.MPREG_OUTGOING_CALLS, "loopback") : undefined;
+    await writeScript(dirname(entry), await regionScript(await readText(folder.federation), calls));
+  } else if (entry !== null) {
     await mkdir(dirname(entry), { recursive: true });
     await writeWhole(entry, await entryText(entry));
   }

@@ -1,6 +1,7 @@
 /** Writes the modules that wrangler uploads unchanged for a region, with the federation already resolved. */
 import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import type { OutgoingCalls } from "../../lib/outgoing-calls.ts";
 import { BUILD_CACHE, BUNDLED_MODULE, IS_BUILT, ROOT, WORKER_ENTRY } from "../base/layout.ts";
 import { cachedBuild } from "../base/runtime/build-cache.ts";
 import { writeWhole } from "../base/runtime/files.ts";
@@ -12,11 +13,11 @@ const MODULES = dirname(BUNDLED_MODULE);
 /** By name within the script's folder. */
 export type ScriptFiles = Readonly<Record<string, string>>;
 
-/** `federation` is the bundled federation file, as JSON. */
-export async function regionScript(federation: string): Promise<ScriptFiles> {
+/** `federation` is the bundled federation file, as JSON. Only a script that runs locally gets `outgoingCalls`. */
+export async function regionScript(federation: string, outgoingCalls?: OutgoingCalls): Promise<ScriptFiles> {
   return {
     ...(await (IS_BUILT ? readScript(dirname(WORKER_ENTRY)) : split())),
-    [BUNDLED_MODULE]: bundledModule(federation),
+    [BUNDLED_MODULE]: bundledModule(federation, outgoingCalls),
   };
 }
 
@@ -33,8 +34,8 @@ export async function writeScript(
 }
 
 /** Takes the place of `durable-objects/deployment/bundled.ts`. V8 reads JSON faster than an object literal. */
-function bundledModule(text: string): string {
-  const json = JSON.stringify({ text, resolved: resolvedFederation(text) });
+function bundledModule(text: string, outgoingCalls: OutgoingCalls | undefined): string {
+  const json = JSON.stringify({ text, resolved: resolvedFederation(text), outgoingCalls });
   return `export const bundled = JSON.parse(${JSON.stringify(json)});\n`;
 }
 

@@ -7,6 +7,7 @@ import { declaration, service } from "../../hub-core/apply/sites.test-helper.ts"
 import { DEVELOPMENT_ENTRY } from "../../infra/base/layout.ts";
 import { listen } from "../../infra/base/runtime/listen.ts";
 import { loadPlatformSettings } from "../../infra/base/runtime/platform-settings.ts";
+import { regionScript } from "../../infra/deploy/region-script.ts";
 import { miniflareFederation } from "../../infra/local/testing/index.ts";
 import { until } from "../planet/local-planet.ts";
 import { moduleOf, type WorkerOptions } from "./example-worker.ts";
@@ -37,8 +38,25 @@ async function development(): Promise<Described> {
 const described = (variables = {}): Promise<Described> =>
   miniflareFederation({ topology: join(import.meta.dirname, "examples.yaml"), variables });
 
+/** The script of an upload or of `wrangler dev --env REGION`, without the variable that limits its calls. */
+async function regionBuiltFor(calls?: "loopback"): Promise<Described> {
+  const federation = await described({ MPREG_OUTGOING_CALLS: "" });
+  const files = Object.entries(await regionScript("{}", calls)).filter(([name]) => !name.endsWith(".map"));
+  const modules = Object.fromEntries(
+    files.map(([name, contents]) => [name, { type: name.endsWith(".js") ? "esm" : "text", contents } as const]),
+  );
+  const workers = federation.workers.map((worker) =>
+    worker.config.name.startsWith("mpreg-")
+      ? { ...worker, config: { ...worker.config, manifest: { mainModule: "index.js", modules } } }
+      : worker,
+  );
+  return { ...federation, workers };
+}
+
 test.each<[string, () => Promise<Described>, string[]]>([
   ["wrangler dev", development, ["/near"]],
+  ["wrangler dev --env REGION", () => regionBuiltFor("loopback"), ["/near"]],
+  ["an uploaded region", regionBuiltFor, ["/far", "/near"]],
   ["miniflareFederation", described, ["/near"]],
   ["a federation with all", () => described({ MPREG_OUTGOING_CALLS: "all" }), ["/far", "/near"]],
   ["a federation with none", () => described({ MPREG_OUTGOING_CALLS: "none" }), []],
