@@ -460,7 +460,7 @@ export class Registry {
     const catalog = this.#catalog;
     switch (request.kind) {
       case "registry-status":
-        return answered(registryStatus(catalog, catalog.directory));
+        return answered(registryStatus(catalog, catalog.directory, request.within));
       case "registry-logs":
         return answered(logsAnswer(this.#o));
       case "cluster-list": {

@@ -7,6 +7,7 @@ import { MAX_PAGE } from "../../base/page-size.ts";
 import { type Reply, refused } from "../../base/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE } from "../../base/types.ts";
 import type { RegistryRequest } from "../../catalog/registry/index.ts";
+import type { Asked } from "../contract.ts";
 import type { Hub } from "../hub.ts";
 import type { Subject } from "../lean/claims.ts";
 import {
@@ -102,21 +103,21 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
     refusal: ({ registry, now }, { completeTo }) => (completeTo ? registry.backupRefusal(completeTo, now) : null),
     agents: true,
     answerBytes: (hub, { limit = MAX_PAGE, service }) => Math.min(limit, countClusters(hub, service)) * CLUSTER_BYTES,
-    answer: (hub, request, ctx, asked) => answer(hub, forCaller(request, asked), ctx),
+    answer: answerFiltered,
   },
   "service-get": {
     ...CATALOG_LISTING,
     access: "filtered",
     answerBytes: (hub, { name }) => countClusters(hub, name) * LINE_BYTES,
-    answer: (hub, request, ctx, asked) => answer(hub, forCaller(request, asked), ctx),
+    answer: answerFiltered,
   },
   "service-list": {
     ...CATALOG_LISTING,
     access: "filtered",
     answerBytes: pageOfLines,
-    answer: (hub, request, ctx, asked) => answer(hub, forCaller(request, asked), ctx),
+    answer: answerFiltered,
   },
-  "registry-status": { ...CATALOG_LISTING, isRegional: true, access: "shared", agents: true, answer },
+  "registry-status": { ...CATALOG_LISTING, isRegional: true, access: "filtered", agents: true, answer: answerFiltered },
   "registry-logs": { ...LISTING, access: "unlimited-token", answer },
   "hub-remove": {
     ...URGENT_WRITE,
@@ -160,6 +161,10 @@ function subject(request: Extract<RegistryRequest, { clusterId: ClusterId }>): S
 
 function answer({ registry }: Pick<Hub, "registry">, request: RegistryRequest, ctx: Context): Reply {
   return registry.request(request, ctx);
+}
+
+function answerFiltered(hub: Pick<Hub, "registry">, request: RegistryRequest, ctx: Context, asked: Asked): Reply {
+  return answer(hub, forCaller(request, asked), ctx);
 }
 
 /** An agent of 0.3.0 that has lost its socket drains and leaves over HTTP. Only its token shows that it is no operator. */

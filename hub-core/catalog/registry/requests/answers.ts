@@ -144,7 +144,10 @@ export interface RegionAnswer {
   readonly hubs: number;
   readonly clusters: number;
   readonly healthy: number;
-  /** If a summary cannot hold all services, it lists those with the most clusters. */
+  /**
+   * If a summary cannot hold all services, it lists those with the most clusters. Empty for a caller that is limited to
+   * namespaces, because a summary does not tell them apart.
+   */
   readonly services: readonly Omit<ServiceAnswer, "regions">[];
   readonly updated_at: string;
 }
@@ -346,6 +349,7 @@ export function serviceDetail(catalog: CatalogView, name: string, within: Namesp
 export function registryStatus(
   catalog: CatalogView & { readonly clusterCount: number; readonly serviceCount: number },
   directory: Pick<HubDirectory, "childrenOf" | "removed">,
+  within: Namespaces = null,
 ): RegistryStatus {
   const hubs = [...catalog.hubs()].sort((a, b) => (a.hubId < b.hubId ? -1 : 1));
   let healthy = 0;
@@ -354,11 +358,13 @@ export function registryStatus(
     if (vouched && carries(record.state)) healthy += 1;
     if (record.state === "draining") draining += 1;
   }
+  const summaries = regionAnswers(catalog.summaries());
   return {
     hubs: hubs.map((hub) => hubAnswer(hub, directory.childrenOf(hub.hubId))),
     clusters: { total: catalog.clusterCount, healthy, draining },
     services: catalog.serviceCount,
-    summaries: regionAnswers(catalog.summaries()),
+    summaries:
+      within === null || within.includes("*") ? summaries : summaries.map((each) => ({ ...each, services: [] })),
     groups: hubs.flatMap((hub) => groupAnswer(hub, catalog) ?? []),
     removed_regions: directory.removed,
     catalog_version: catalog.version,

@@ -59,7 +59,7 @@ interface OfInstance {
 }
 
 export type RegistryRequest =
-  | { readonly kind: "registry-status" }
+  | { readonly kind: "registry-status"; readonly within?: Namespaces }
   | { readonly kind: "registry-logs" }
   | ({ readonly kind: "cluster-list" } & ClusterFilter)
   | ({ readonly kind: "cluster-get"; readonly handover?: Handover } & OfCluster)
