@@ -170,7 +170,8 @@ const RENAMED_FLAGS: Readonly<Record<string, string>> = { version: "service-vers
 function byCommand(given: Given): Given {
   const flags = Object.entries(toQuery(given as ClientQuestion)).map(([name, text]) => {
     const flag = `--${RENAMED_FLAGS[name] ?? name.replaceAll("_", "-")}`;
-    return given[name as ParameterName] === true ? flag : `${flag}=${text}`;
+    const unit = name.endsWith("_ms") ? "ms" : "";
+    return given[name as ParameterName] === true ? flag : `${flag}=${text}${unit}`;
   });
   const command = routeCommand(new Command()).exitOverride();
   expect(command.parseOptions(flags).unknown).toEqual([]);
