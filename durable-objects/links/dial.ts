@@ -5,12 +5,13 @@ import type { DialFailure, PeerProof } from "../../hub-core/hub/contract.ts";
 import { cloudflareRefusal } from "../../lib/http/cloudflare-refusal.ts";
 import type { PostedBatch } from "./batch.ts";
 import { failureOfError, failureOfStatus } from "./dial-failure.ts";
+import { PACED } from "./paced-socket.ts";
 import { PEER_TOKEN_HEADER, type PeerTokens, type Verified } from "./peer-token.ts";
 import { LINK_HEADER, postedBatchOf, SESSION_HEADER } from "./posted-link.ts";
 import { closeQuietly } from "./socket-table.ts";
 
 export type Dialled =
-  | { readonly kind: "open"; readonly socket: WebSocket; readonly proof: PeerProof }
+  | { readonly kind: "open"; readonly socket: WebSocket; readonly proof: PeerProof; readonly isPaced: boolean }
   /** A link over HTTP POST instead of a WebSocket, with the first batch that the peer sent. */
   | { readonly kind: "posted"; readonly session: string; readonly firstBatch: PostedBatch; readonly proof: PeerProof }
   | { readonly kind: "failed"; readonly reason: DialFailure; readonly detail: string }
@@ -61,7 +62,7 @@ async function connect(options: DialOptions, signal: AbortSignal): Promise<Diall
   const { peer, url, tokens, through } = options;
   const { token, jti } = await tokens.issue(peer, crypto.randomUUID(), Date.now());
   signal.throwIfAborted();
-  const headers = { upgrade: "websocket", authorization: `Bearer ${token}` };
+  const headers = { upgrade: "websocket", authorization: `Bearer ${token}`, [LINK_HEADER]: PACED };
   const response = await through(new Request(url, { headers, signal, redirect: "manual" }));
   const socket = response.webSocket;
   if (!socket) return failedWith(response);
@@ -72,7 +73,7 @@ async function connect(options: DialOptions, signal: AbortSignal): Promise<Diall
     return { kind: "refused", reason: verified.reason };
   }
   socket.binaryType = "arraybuffer";
-  return { kind: "open", socket, proof: verified.claims };
+  return { kind: "open", socket, proof: verified.claims, isPaced: response.headers.get(LINK_HEADER) === PACED };
 }
 
 /** Cloudflare's own errors are a line of text, so the first chunk of the body is enough to name them. */

@@ -12,6 +12,7 @@ import type { Log } from "../../lib/logs/index.ts";
 import type { AcceptSocket } from "../accept-socket.ts";
 import type { AwakeTime } from "../awake-time.ts";
 import { type Dialled, type Dialler, dial } from "./dial.ts";
+import { PACED, PacedSocket } from "./paced-socket.ts";
 import { PEER_TOKEN_HEADER, type PeerClaims, type PeerTokens, type Verified } from "./peer-token.ts";
 import { LINK_HEADER, PostedLink, SESSION_HEADER } from "./posted-link.ts";
 import type { ReplayGuard } from "./replay-guard.ts";
@@ -49,7 +50,10 @@ interface Attachment {
   readonly peer: HubId;
   /** Missing on sockets that an older build accepted. */
   readonly proof?: PeerProof;
+  readonly isPaced: boolean;
 }
+
+type Transport = WebSocket | PacedSocket | PostedLink;
 
 /** The pauses between the attempts to replace a dialled WebSocket with a link over HTTP POST. Each doubles the last. */
 const FIRST_RETURN_MS: DurationMs = 1_000;
@@ -57,11 +61,12 @@ const LONGEST_RETURN_MS: DurationMs = 30_000;
 
 export class PeerLinks {
   readonly #o: PeerLinksOptions;
-  readonly #sockets = new SocketTable<WebSocket | PostedLink>();
+  readonly #sockets = new SocketTable<Transport>();
+  readonly #paced = new WeakMap<Transport, PacedSocket>();
   /** Links over HTTP POST, by session id. */
   readonly #posted = new Map<string, PostedLink>();
   /** For each dialled socket, the function that stops counting it as awake time, and ends `#returnToPosts`. */
-  readonly #dialled = new Map<WebSocket | PostedLink, () => void>();
+  readonly #dialled = new Map<Transport, () => void>();
   /** Dials in progress, by peer. */
   readonly #dialling = new Map<HubId, AbortController>();
 
@@ -79,7 +84,8 @@ export class PeerLinks {
   /** Restores the link of a socket that survived hibernation. */
   adopt(socket: WebSocket): void {
     const attachment = socket.deserializeAttachment() as Attachment | null;
-    if (attachment) this.#opened(socket, attachment.peer, "in", attachment.proof);
+    if (attachment)
+      this.#opened(this.#transportOf(socket, attachment.isPaced), attachment.peer, "in", attachment.proof);
     else closeQuietly(socket, 1011, "unknown peer");
   }
 
@@ -128,9 +134,19 @@ export class PeerLinks {
     }
     const { 0: client, 1: server } = new WebSocketPair();
     this.#o.accept(server);
-    server.serializeAttachment({ peer: from, proof } satisfies Attachment);
-    this.#opened(server, from, "in", proof);
-    return new Response(null, { status: 101, webSocket: client, headers: { [PEER_TOKEN_HEADER]: answer.token } });
+    const isPaced = request.headers.get(LINK_HEADER) === PACED;
+    server.serializeAttachment({ peer: from, proof, isPaced } satisfies Attachment);
+    this.#opened(this.#transportOf(server, isPaced), from, "in", proof);
+    const headers = { [PEER_TOKEN_HEADER]: answer.token, ...(isPaced && { [LINK_HEADER]: PACED }) };
+    return new Response(null, { status: 101, webSocket: client, headers });
+  }
+
+  /** A hub of 0.6.0 sends and expects one frame in each message. */
+  #transportOf(socket: WebSocket, isPaced: boolean): Transport {
+    if (!isPaced) return socket;
+    const paced = new PacedSocket(socket, Date.now);
+    this.#paced.set(socket, paced);
+    return paced;
   }
 
   #openPosted(session: string, route: PeerRoute, dialler: "us" | "them"): PostedLink {
@@ -189,16 +205,17 @@ export class PeerLinks {
     }
     if (outcome.kind === "posted") return this.#adoptPosted(outcome, peer.hubId, route);
     const { socket, proof } = outcome;
+    const transport = this.#transportOf(socket, outcome.isPaced);
     const release = awake.hold();
     const stopReturning = posts ? this.#returnToPosts(peer.hubId, route, timeoutMs) : null;
-    this.#dialled.set(socket, () => {
+    this.#dialled.set(transport, () => {
       stopReturning?.();
       release();
     });
     socket.addEventListener("message", (event) => this.received(socket, event.data));
     socket.addEventListener("close", () => this.ended(socket));
     socket.addEventListener("error", () => this.ended(socket));
-    this.#opened(socket, peer.hubId, "out", proof);
+    this.#opened(transport, peer.hubId, "out", proof);
   }
 
   #adoptPosted({ session, proof, firstBatch }: Dialled & { kind: "posted" }, peer: HubId, route: PeerRoute): void {
@@ -246,10 +263,13 @@ export class PeerLinks {
    */
   received(socket: WebSocket, data: unknown): void {
     this.#o.metrics.count("federation_socket_messages_total");
-    const open = this.#sockets.find(socket);
+    const paced = this.#paced.get(socket);
+    const open = this.#sockets.find(paced ?? socket);
     if (!open) return;
-    if (data instanceof ArrayBuffer) this.#receivedFrames(open.link, [new Uint8Array(data)], true);
-    else this.#expel(open.link, "text", 1003, "binary frames only");
+    if (!(data instanceof ArrayBuffer)) return this.#expel(open.link, "text", 1003, "binary frames only");
+    const frames = paced ? paced.receive(data) : [new Uint8Array(data)];
+    if (!frames) this.#expel(open.link, "undecodable", 1002, "not a batch of frames");
+    else if (frames.length > 0) this.#receivedFrames(open.link, frames, true);
   }
 
   #receivedFrames(link: LinkId, all: readonly Uint8Array[], mayWait: boolean): void {
@@ -261,20 +281,21 @@ export class PeerLinks {
   }
 
   ended(socket: WebSocket | PostedLink): void {
-    const open = this.#sockets.ended(socket);
-    this.#release(socket);
+    const transport = this.#paced.get(socket) ?? socket;
+    const open = this.#sockets.ended(transport);
+    this.#release(transport);
     // Close our side too, because the platform does not always complete the closing handshake.
     closeQuietly(socket, 1000, "");
     if (open) this.#o.emit({ kind: "link-closed", link: open.link });
   }
 
-  #release(socket: WebSocket | PostedLink | undefined): void {
+  #release(socket: Transport | undefined): void {
     if (!socket) return;
     this.#dialled.get(socket)?.();
     this.#dialled.delete(socket);
   }
 
-  #opened(socket: WebSocket | PostedLink, peer: HubId, direction: "out" | "in", proof?: PeerProof): void {
+  #opened(socket: Transport, peer: HubId, direction: "out" | "in", proof?: PeerProof): void {
     const { link } = this.#sockets.add(socket, peer, direction);
     this.#o.emit({ kind: "link-opened", link, peer, direction, ...(proof && { proof }) });
   }
