@@ -1,6 +1,6 @@
 /**
- * Encodes frames in an HTTP body: a batch number, then each frame with a length prefix. Both are 32-bit big-endian
- * integers. A response can overtake an earlier request, so the receiver orders batches by number.
+ * Encodes frames in an HTTP body or a WebSocket message: a batch number, then each frame with a length prefix. Both are
+ * 32-bit big-endian integers. A response can overtake an earlier request, so the receiver orders batches by number.
  */
 
 const WORD_BYTES = 4;

@@ -131,3 +131,23 @@ test.each([
   links.close(1, 1000, "unwanted");
   expect(vi.getTimerCount()).toBe(0);
 });
+
+test.each([
+  ["accepts pacing gets batches", { [LINK_HEADER]: "paced" }, packBatch({ number: 0, frames: [Uint8Array.of(7)] })],
+  ["runs 0.6.0 gets bare frames", {}, Uint8Array.of(7)],
+])("LOAD-12: a peer that %s", async (_, answered, expected) => {
+  const [sent, events]: [Uint8Array[], HubEvent[]] = [[], []];
+  const webSocket = Object.assign(new EventTarget(), { accept: () => {}, close: () => {}, send: sent.push.bind(sent) });
+  const peer: Dialler = async ({ headers }) => {
+    expect(headers.get(LINK_HEADER)).toBe("paced");
+    const { jti } = decodeJwt(bearerToken(headers.get("authorization")) ?? "");
+    const { token } = await tokensOf("b").issue("a", "answer", Date.now(), jti);
+    return Object.assign(new Response(null, { headers: { [PEER_TOKEN_HEADER]: token, ...answered } }), { webSocket });
+  };
+  const links = linksThrough([peer], events);
+  await links.dial(PEER, 60_000);
+  links.send(1, Uint8Array.of(7));
+  expect(sent).toEqual([expected]);
+  webSocket.dispatchEvent(new Event("close"));
+  expect([events.at(-1), links.pinned]).toEqual([{ kind: "link-closed", link: 1 }, false]);
+});
