@@ -49,6 +49,7 @@ export {
   splitKey,
   type WithheldBy,
   wholeSide,
+  withholdingArms,
 } from "./splits.ts";
 export { endpointDraw, type RouteTarget } from "./targets.ts";
 export { withheldBy, withheldIn } from "./withheld.ts";

@@ -120,8 +120,17 @@ export function causeOf(arms: readonly Arm[], release: Release): WithheldBy | nu
   if (arm?.canary === "stopped") return "stopped";
   // A version that a rollout has replaced has worked until then, so it may serve while its successor is down.
   if (arm) return arm.share === 0 && arm.canary === undefined ? "no_share" : null;
-  const isConfigured = arms.every(({ canary }) => canary === undefined);
-  return isConfigured && sidesOf(arms).every(({ side }) => side.arm !== null) ? "unlisted" : null;
+  return isExhaustive(arms.filter(({ canary }) => canary === undefined)) ? "unlisted" : null;
+}
+
+/** True if the shares add up to 1. */
+function isExhaustive(arms: readonly Arm[]): boolean {
+  return sidesOf(arms).every(({ side }) => side.arm !== null);
+}
+
+/** The arms of a configured split that must outlast a canary's stop, because they keep clients from some version. */
+export function withholdingArms(arms: readonly Arm[]): readonly Arm[] {
+  return isExhaustive(arms) ? arms : arms.filter(({ share }) => share === 0);
 }
 
 /** The sides that have clients, with their shares. */

@@ -271,6 +271,24 @@ test.each([
   expect(codeOf(lab.start())).toBe(code);
 });
 
+test.each([
+  ["a share of 0", { 2: 0.1, 3: 0 }],
+  ["no share of a split of 100 %", { 1: 0.9, 2: 0.1 }],
+])("CANARY-1: a stop does not release a version that has %s", (_, shares) => {
+  const lab = new Lab();
+  lab.register("3");
+  const web = Object.entries(shares).map(([version, share]) => ({ version, tags: [], share }));
+  Object.assign((lab.world.hubs.get("west") as Hub).features.view.config.routing, { splits: { web } });
+  expect(lab.routed()).toBe("18 web-1, 2 web-2");
+  answerOf(lab.stop("west", "2"));
+  expect(lab.routed()).toBe("20 web-1");
+  const question = plainQuestion("web", { latitude: 0, longitude: 0 });
+  lab.world.answerCheck = (id) =>
+    id === "web-1" ? { kind: "refused" } : { kind: "answered", status: 200, latencyMs: 5 };
+  lab.world.run(30_000);
+  expect(lab.api.ask("west", { kind: "route", question }).ok).toBe(false);
+});
+
 /** Version 2 has passed its canary. */
 function finished(): Lab {
   const lab = new Lab();
