@@ -1,7 +1,10 @@
-import { expect, test } from "vitest";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { expect, onTestFinished, test } from "vitest";
 import type { ActiveService } from "../../hub-core/services/active/answers.ts";
 import { changedDefaults } from "./changed-defaults.ts";
-import { hasCheckWithoutSite, hasDefaultCache } from "./changed-deployment.ts";
+import { deployedNow, hasCheckWithoutSite, hasDefaultCache } from "./changed-deployment.ts";
 import { deployable } from "./deployable.ts";
 
 const FEDERATION = `federation: { name: one }
@@ -105,3 +108,24 @@ test.each([
   const running = { versions: ["0.6.0"], hasCheckWithoutSite: hasCheckWithoutSite(declaration as never) };
   expect(changedDefaults(federation, running).filter((each) => each.includes("x-forwarded-proto"))).toHaveLength(times);
 });
+
+test.each([
+  [200, 0],
+  [403, 1],
+  [503, 1],
+])(
+  "if the running services are listed with the status %i, an update warns %i times that it may miss a change",
+  async (status, times) => {
+    const edge = createServer(({ url }, response) =>
+      response.writeHead(url === "/health" ? 200 : status).end(url === "/health" ? '{"version":"0.6.0"}' : "{}"),
+    );
+    onTestFinished(() => void edge.close());
+    await once(edge.listen(0, "127.0.0.1"), "listening");
+    const url = `http://127.0.0.1:${(edge.address() as AddressInfo).port}`;
+    const { federation } = deployable(FEDERATION, "my.yaml");
+    const running = { ...federation, regions: federation.regions.map((region) => ({ ...region, url })) };
+    const named = changedDefaults(federation, await deployedNow(running, { previous: null, token: undefined }));
+    expect(named.filter((each) => each.includes("has not listed them all"))).toHaveLength(times);
+    expect(named.filter((each) => each.includes("without a share"))).toHaveLength(times);
+  },
+);

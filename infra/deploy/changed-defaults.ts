@@ -4,7 +4,7 @@ import { type Deployed, hasUnusedSide } from "./changed-deployment.ts";
 
 type Running = Pick<
   Deployed,
-  "versions" | "hasRequestHeaders" | "hasDefaultCache" | "hasCheckWithoutSite" | "withholds" | "active"
+  "versions" | "hasRequestHeaders" | "hasDefaultCache" | "hasCheckWithoutSite" | "withholds" | "active" | "isIncomplete"
 >;
 
 interface ChangedDefault {
@@ -77,6 +77,12 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
     affects: ({ routing }, { withholds = false }) => withholds || hasUnusedSide(routing.splits),
     change:
       "a stopped version, or one without a share in a split, gets no traffic even while the other versions are down. Use priority for a backup",
+  },
+  {
+    since: "0.7.0",
+    affects: (_, { isIncomplete = false }) => isIncomplete,
+    change:
+      "further defaults may affect your services, but the running federation has not listed them all. Read the changelog before you go on",
   },
 ];
 

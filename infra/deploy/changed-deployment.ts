@@ -37,8 +37,10 @@ export interface Deployed {
   readonly hasDefaultCache?: boolean;
   /** True if a running service has a declared check and no site. */
   readonly hasCheckWithoutSite?: boolean;
-  /** True if a canary has stopped a version, or a split leaves some clusters without a share. */
+  /** True if a canary has stopped a version, or a split leaves some clusters without a share, or may do so. */
   readonly withholds?: boolean;
+  /** True if the services could not be read, so that the fields above may miss some. */
+  readonly isIncomplete?: boolean;
 }
 
 interface Asking extends Pick<Deployed, "previous">, Pick<RegionAddress, "token"> {
@@ -105,19 +107,38 @@ export async function deployedNow(
   const hubs = recorded?.hubs.filter(({ region }) => !undeployed.includes(region)) ?? [];
   const reports = await Promise.all(reported);
   const running = reports.find(({ version }) => version !== undefined);
-  const declarations = running?.url ? await declarationsAt(running.url, token).catch(() => []) : [];
   return {
     previous: recorded && hubs.length > 0 ? { ...recorded, hubs } : null,
     listed,
     jurisdictions: new Map(reports.map(({ id, jurisdiction = null }) => [id, jurisdiction])),
     answering: reports.flatMap(({ id, hasAnswered }) => (hasAnswered ? id : [])),
     versions: reports.flatMap(({ version }) => version ?? []),
-    active: running?.url ? await activeAt(running.url, token).catch(() => []) : [],
-    hasRequestHeaders: declarations.some(hasRequestHeaders),
-    hasDefaultCache: declarations.some(hasDefaultCache),
-    hasCheckWithoutSite: declarations.some(hasCheckWithoutSite),
-    withholds: running?.url ? await withholdsAt(running.url, token).catch(() => false) : false,
+    ...(running?.url && (await servicesAt(running.url, token))),
   };
+}
+
+async function servicesAt(url: string, token: RegionAddress["token"]): Promise<Partial<Deployed>> {
+  const [declarations, active, withholds] = await Promise.all([
+    declarationsAt(url, token).catch(() => null),
+    activeAt(url, token).catch(() => null),
+    // Only an admin may read the splits, and most deployments ask as a viewer.
+    withholdsAt(url, token).catch(() => true),
+  ]);
+  return {
+    active: active ?? [],
+    hasRequestHeaders: declarations?.some(hasRequestHeaders) ?? false,
+    hasDefaultCache: declarations?.some(hasDefaultCache) ?? false,
+    hasCheckWithoutSite: declarations?.some(hasCheckWithoutSite) ?? false,
+    withholds,
+    isIncomplete: declarations === null || active === null,
+  };
+}
+
+async function read<T>(url: string, token: RegionAddress["token"]): Promise<Partial<T>> {
+  const response = await get(url, token);
+  const body = (await response.json()) as Partial<T>;
+  if (!response.ok) throw new Error(`${url} answered ${response.status}`);
+  return body;
 }
 
 async function get(url: string, token: RegionAddress["token"]): Promise<Response> {
@@ -149,17 +170,16 @@ async function reportAt(
 }
 
 async function activeAt(url: string, token: RegionAddress["token"]): Promise<readonly ActiveService[]> {
-  const { services = [] } = (await (await get(`${url}/api/active`, token)).json()) as Partial<ActiveList>;
+  const { services = [] } = await read<ActiveList>(`${url}/api/active`, token);
   return services;
 }
 
 async function declarationsAt(url: string, token: RegionAddress["token"]): Promise<Declaration[]> {
-  const listed = await get(`${url}/api/sites?clusters=count`, token);
-  const { services = [] } = (await listed.json()) as { readonly services?: readonly { readonly namespace: string }[] };
+  const { services = [] } = await read<{ services: { namespace: string }[] }>(`${url}/api/sites?clusters=count`, token);
   const found: Declaration[] = [];
   for (const namespace of new Set(services.map((each) => each.namespace))) {
-    const exported = await get(`${url}/api/sites/export?${new URLSearchParams({ namespace })}`, token);
-    const { declaration } = (await exported.json()) as { readonly declaration?: Declaration };
+    const exported = `${url}/api/sites/export?${new URLSearchParams({ namespace })}`;
+    const { declaration } = await read<{ declaration: Declaration }>(exported, token);
     if (declaration) found.push(declaration);
   }
   return found;
@@ -259,11 +279,9 @@ export const UNNOTICED = "no region listed its hubs, so a renamed or removed hub
 export const TO_ASK = "To let mpreg ask them, give --token or export the users' key.";
 
 async function withholdsAt(url: string, token: RegionAddress["token"]): Promise<boolean> {
-  const read = async <T>(path: string): Promise<Partial<T>> =>
-    (await (await get(url + path, token)).json()) as Partial<T>;
   const [{ canaries = [] }, { effective }] = await Promise.all([
-    read<{ canaries: { state: string }[] }>("/api/canaries"),
-    read<{ effective: { routing?: { splits?: Splits } } }>("/admin/config"),
+    read<{ canaries: { state: string }[] }>(`${url}/api/canaries`, token),
+    read<{ effective: { routing?: { splits?: Splits } } }>(`${url}/admin/config`, token),
   ]);
   return canaries.some(({ state }) => state === "stopped") || hasUnusedSide(effective?.routing?.splits ?? {});
 }
