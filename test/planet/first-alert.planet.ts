@@ -33,9 +33,9 @@ function mpreg(line: string): Promise<Outcome> {
   );
 }
 
-async function apply(file: string): Promise<Outcome> {
+async function apply(file: string, ...flags: string[]): Promise<Outcome> {
   await writeFile(join(planet.stateDir, "notifications.yaml"), file);
-  return mpreg("apply notifications.yaml");
+  return mpreg(["apply notifications.yaml", ...flags].join(" "));
 }
 
 const cluster = async (): Promise<unknown> => (await planet.call(null, "/api/clusters/checkout-dublin")).body;
@@ -64,7 +64,7 @@ test("a receiver in the wrong namespace causes a warning, and its test message n
   expect(await mpreg("notifications test")).toEqual({ code: 0, stdout: "chat: delivered\n", stderr: WARNING });
   expect(messages.splice(0)).toEqual([expect.stringContaining("clusters but no receiver: shop.")]);
   const stderr = `warning: the namespace default would lose the receiver chat\n${WARNING}`;
-  expect(await apply("notifications: []")).toMatchObject({ code: 0, stderr });
+  expect(await apply("notifications: []", "--yes")).toMatchObject({ code: 0, stderr });
 });
 
 test("the guide's file leaves the cluster alone, and its receiver gets the test and the alert", async () => {
