@@ -128,7 +128,7 @@ function isExhaustive(arms: readonly Arm[]): boolean {
   return sidesOf(arms).every(({ side }) => side.arm !== null);
 }
 
-/** The arms of a configured split that must outlast a canary's stop, because they keep clients from some version. */
+/** The arms of a configured split that must outlast a rollout's stop, because they keep clients from some version. */
 export function withholdingArms(arms: readonly Arm[]): readonly Arm[] {
   return isExhaustive(arms) ? arms : arms.filter(({ share }) => share === 0);
 }
