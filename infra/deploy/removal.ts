@@ -24,7 +24,7 @@ export interface Removal {
   readonly scripts: readonly string[];
   /** The titles of bound KV namespaces that MPREG did not create, or the ids of all if the token may not use KV. */
   readonly keptCopies: readonly string[];
-  /** What the steps delete without naming it, or fail to restore. */
+  /** The things that the steps delete without naming them, or fail to restore. */
   readonly losses: readonly string[];
 }
 

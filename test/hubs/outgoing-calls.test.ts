@@ -1,4 +1,4 @@
-/** What the federations on a developer's machine call, when they get a file with production's addresses. */
+/** The outgoing calls of a federation on a developer's machine, if its file has production's addresses. */
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { Miniflare } from "miniflare";

@@ -1,4 +1,4 @@
-/** What the hubs learn about the requests of `mpreg.fetch` and `/proxy`. The real client, edge and hub run on virtual time. */
+/** The reports to the hubs on the requests of `mpreg.fetch` and `/proxy`. The real client, edge and hub run on virtual time. */
 
 import { afterEach, expect, test, vi } from "vitest";
 import { connect } from "../../../../client/worker.ts";
