@@ -3,7 +3,7 @@ import type { Restored } from "../../../client/answers.ts";
 import { isDecision, isLarge, rangesOf } from "../../../lib/group-parts.ts";
 import { type BackupDocument, checksumOf, type SectionName } from "./documents.ts";
 
-/** An older edge would take a part for the whole group, and delete the other keys. It refuses this version. */
+/** An edge of 0.6.0 would take a part for the whole group, and delete the other keys. It refuses this version. */
 export const WITH_PARTS = 3;
 
 export type RestoreBody = Pick<BackupDocument, "groups" | "checksum" | SectionName> & { readonly version: number };

@@ -1,6 +1,6 @@
 /**
  * Keeps a checked cluster without heartbeats in the catalog, as a declared one is kept (REG-171). The default becomes an
- * ordinary field of the record, so older hubs and backups keep it.
+ * ordinary field of the record, so backups keep it.
  */
 import type { z } from "zod";
 import type { Settings } from "../../../../../hub-core/base/config/index.ts";
