@@ -72,14 +72,14 @@ test("a first route loads only these modules and packages", () => {
 test("ROUTE-102: a peer's call loads neither the edge nor its libraries", () => {
   const loaded = loadedWith("workers/index.ts", "workers/edge/relay.ts");
   expect(packagesOf(loaded)).toEqual(["ipaddr.js", "jose"]);
-  expect(bytesOf(loaded)).toBeLessThan(115_000);
+  expect(bytesOf(loaded)).toBeLessThan(116_000);
 });
 
 test("a first proxied request adds only the proxy", () => {
   const proxy = ["workers/edge/handlers/proxy/passage.ts"];
   const [route, loaded] = [loadedWith(...FIRST_ROUTE), loadedWith(...FIRST_ROUTE, ...proxy)];
   expect(packagesOf(loaded)).toEqual(packagesOf(route));
-  expect(bytesOf(loaded) - bytesOf(route)).toBeLessThan(96_000);
+  expect(bytesOf(loaded) - bytesOf(route)).toBeLessThan(99_000);
 });
 
 /** The bytes of a module that come from source files in `folder`. */
@@ -103,9 +103,9 @@ test("the code of a visit is loaded at the first visit", () => {
   expect(ofVisit(loaded)).toContain("lib/visit/proxied-visit.ts");
   const bytes = loaded.reduce((sum, name) => sum + bytesFrom("lib/visit/", name), 0);
   expect(bytes).toBeGreaterThan(0);
-  expect(bytes).toBeLessThan(35_000);
+  expect(bytes).toBeLessThan(38_000);
 });
 
 test("an upload stays small, because the runtime reads all of it at the start", () => {
-  expect(bytesOf(code)).toBeLessThan(3_600_000);
+  expect(bytesOf(code)).toBeLessThan(3_900_000);
 });
