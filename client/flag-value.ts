@@ -11,7 +11,8 @@ const NUMERAL = /^-?(0|[1-9]\d*)(\.\d+)?$/;
 export function valueLike(fallback: unknown, answer: string, exactNumber: ExactNumber | undefined): unknown {
   const valueIn = (convert?: ExactNumber): unknown => (readJson(answer, convert) as { value?: unknown }).value;
   const stored = valueIn();
-  const [wanted, found] = [kindOf(fallback), kindOf(stored)];
+  const wanted = kindOf(fallback);
+  const found = kindOf(stored);
   if (wanted === "nothing" || wanted === found) return asBigint(exactNumber ? valueIn(exactNumber) : stored, fallback);
   if (found === "nothing" || found === "array" || found === "object") return undefined;
   // People type a flag without quotes, so the version 2 is stored as a number, and a number may arrive as a text.

@@ -83,7 +83,8 @@ export function flagReader(
   exactNumber: ExactNumber | undefined,
 ): FlagMethods & { carry: FlagCarrier } {
   /** This client's last two callers, because a token may be renewed during an outage. */
-  let [caller, previous] = ["", ""];
+  let caller = "";
+  let previous = "";
   /** The flags for which the next visit asks, by their keys. */
   const wanted = new BoundedMap<string, Flag>(MAX_CARRIED_FLAGS);
   const read: FlagMethods["flag"] = async (key, fallback) => {
@@ -133,7 +134,9 @@ export function flagReader(
 }
 
 async function carry(wanted: Map<string, Flag>, visit: Parameters<FlagCarrier>[0]): Promise<Response> {
-  const [flags, proof, sentAt] = [[...wanted.values()], randomUuid(), steadyNow()];
+  const flags = [...wanted.values()];
+  const proof = randomUuid();
+  const sentAt = steadyNow();
   const note: FlagsNote = { mpregFlags: [proof, ...wanted.keys()] };
   wanted.clear();
   for (const flag of flags) flag.namedAt = sentAt;

@@ -3,7 +3,8 @@ import type { ExactNumber } from "./numbers.ts";
 import { connect } from "./worker.ts";
 
 /** JavaScript reads both as the same number. */
-const [A, B] = ["1234567890123456789", "1234567890123456788"];
+const A = "1234567890123456789";
+const B = "1234567890123456788";
 const exact: ExactNumber = (digits) => (/^-?\d+$/.test(digits) ? BigInt(digits) : digits);
 
 /** Returns the text that the update has written. */

@@ -42,7 +42,8 @@ export function printerFor(entry: { readonly value: unknown } | undefined, text:
   if (entry) collect(entry.value, (readJson(text, (digits) => mark + digits) as Holder).value, "");
 
   const digitsOf = (holder: Holder, name: string, field: string): string | undefined => {
-    const [value, own] = [holder[name], stored.get(holder)];
+    const value = holder[name];
+    const own = stored.get(holder);
     if (own && Object.is(own.before[name], value)) return digitsIn(own.twin[name]);
     const seen = byValue.get(value);
     // In another field, an equal string or an ordinary number is more likely new than moved.

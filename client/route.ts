@@ -54,6 +54,7 @@ export function dataCentreHint(visitor: Request | undefined): RequestInit {
 /** Where Cloudflare has located the sender of a request. */
 export function positionOf(request: Request | undefined): { lat: number; lon: number } | null {
   const { latitude, longitude } = (request as { cf?: Record<string, unknown> } | undefined)?.cf ?? {};
-  const [lat, lon] = [Number.parseFloat(String(latitude)), Number.parseFloat(String(longitude))];
+  const lat = Number.parseFloat(String(latitude));
+  const lon = Number.parseFloat(String(longitude));
   return Math.abs(lat) <= 90 && Math.abs(lon) <= 180 ? { lat, lon } : null;
 }

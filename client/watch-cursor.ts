@@ -212,9 +212,11 @@ export class WatchCursor {
 
   /** Returns false if the reader already has this state of the entry. */
   #learn(entry: Entry): boolean {
-    const [known, name] = [this.#known[entry.kind], nameOf(entry)];
+    const known = this.#known[entry.kind];
+    const name = nameOf(entry);
     if (entry.type === "delete") return known.delete(name) || !this.#whole.has(entry.kind);
-    const [before, fingerprint] = [known.get(name), fingerprintOf(entry)];
+    const before = known.get(name);
+    const fingerprint = fingerprintOf(entry);
     known.set(name, fingerprint);
     return before !== fingerprint;
   }

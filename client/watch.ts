@@ -66,7 +66,8 @@ class Watch {
     const changes = this.#changes();
     if (!IS_WORKER) return changes;
     // A later request cannot read the stream, so the watch reconnects. A step that was left open blocks all further ones.
-    const [next, end] = [changes.next.bind(changes), changes.return.bind(changes)];
+    const next = changes.next.bind(changes);
+    const end = changes.return.bind(changes);
     let step: Task<unknown> | undefined;
     const isBlocked = async (): Promise<boolean> => (await step?.result().catch(() => undefined)) === null;
     changes.next = async () => {

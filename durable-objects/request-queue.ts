@@ -120,7 +120,9 @@ export class RequestQueue {
   }
 
   #step(): void {
-    const [asked, refused, delayMs] = [this.#due, this.#refused, this.#delayMs];
+    const asked = this.#due;
+    const refused = this.#refused;
+    const delayMs = this.#delayMs;
     [this.#due, this.#refused, this.#delayMs] = [[], [], 0];
     for (const { asked, priority } of refused) this.#hub.reply(asked.id, overloaded("hub", priority));
     // A request that its client has cancelled is no sign of overload.

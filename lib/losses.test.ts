@@ -1,11 +1,9 @@
 import { expect, test } from "vitest";
 import { type Replaced, type Replacement, replacementLosses } from "./losses.ts";
 
-const [DUBLIN, ITS_AIRPORT, TOKYO] = [
-  { latitude: 53.35, longitude: -6.26 },
-  { latitude: 53.42, longitude: -6.27 },
-  { latitude: 35.68, longitude: 139.69 },
-];
+const DUBLIN = { latitude: 53.35, longitude: -6.26 };
+const ITS_AIRPORT = { latitude: 53.42, longitude: -6.27 };
+const TOKYO = { latitude: 35.68, longitude: 139.69 };
 const at = (...hosts: string[]) => hosts.map((host) => ({ url: `https://${host}.example` }));
 const SAME = {
   namespace: "shop",

@@ -139,7 +139,8 @@ function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
 /** Describes a write that gives a key a value of another type. Null if the type stays, or if the key held null. */
 export function typeChange(before: unknown, after: unknown): string | null {
   if (before === null || before === undefined) return null;
-  const [from, to] = [typeOf(plainNumber(before)), typeOf(plainNumber(after))];
+  const from = typeOf(plainNumber(before));
+  const to = typeOf(plainNumber(after));
   // The texts "0" and "1" are usually ids.
   const isSwitch =
     typeof before === "string" ? /\D/.test(before) && booleanIn(before) !== undefined : from === "a boolean";

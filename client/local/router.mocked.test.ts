@@ -61,7 +61,8 @@ test("a caller may change a local decision without affecting the next", async ()
 
 test("a local decision equals the edge's in every field", async () => {
   edge.splits = { api: [{ version: "^2", tags: [], share: 0.5 }] };
-  const [local, remote] = [await client(), connect({ edges: edge.edges })];
+  const local = await client();
+  const remote = connect({ edges: edge.edges });
   const position = fc.constantFrom(
     {},
     { from: "Paris" },
@@ -103,7 +104,8 @@ test("a query is read as the edge reads it, or else left to the edge", () => {
   for (const name of Object.keys(routeQuerySchema.shape))
     for (const value of values) {
       const query = { ...API, lat: "1", lon: "2", [name]: value };
-      const [own, { data }] = [readQuestion(query), routeQuerySchema.safeParse(query)];
+      const own = readQuestion(query);
+      const { data } = routeQuerySchema.safeParse(query);
       expect(own !== null, `${name}=${value}`).toBe(data !== undefined);
       if (own?.position && data)
         expect(questionOf(data, own.position, { clientAddress: null })).toMatchObject(own.constraints);
@@ -248,7 +250,8 @@ test("ROUTE-6: the edge and a local router find every tag that a registration ac
   const samples = [["zones=a,b"], ["a\\", "b"], ["a\\,b"], ...(await fc.sample(tags, { numRuns: 30 }))];
   for (const [i, all] of samples.entries())
     edge.catalog.putCluster(clusterView(`t${i}`, { service: { name: "tagged", tags: [...all, `n${i}`] } }));
-  const [remote, local] = [connect({ edges: edge.edges, transport: "http" }), await client()];
+  const remote = connect({ edges: edge.edges, transport: "http" });
+  const local = await client();
   for (const [i, all] of samples.entries()) {
     const question = { service: "tagged", tags: [...all, `n${i}`] };
     const literal = new URLSearchParams([["service", "tagged"], ...question.tags.map((tag) => ["tag", tag])]);

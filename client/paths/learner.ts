@@ -133,7 +133,8 @@ async function handshake(url: string): Promise<Handshake | null> {
   const { host, port } = addressOf(url);
   let startedAt = performance.now();
   // Node polls its sockets between two runs of a timer, so the connection did not exist at the run before the last.
-  let [pendingAt, tickedAt] = [startedAt, startedAt];
+  let pendingAt = startedAt;
+  let tickedAt = startedAt;
   const ticks = setInterval(() => {
     [pendingAt, tickedAt] = [tickedAt, performance.now()];
   }, 1);

@@ -108,7 +108,8 @@ function peerAfter(statuses: number[], asked: string[]): Dialler {
 }
 
 test("REST-9: a peer that refuses a POST link gets a WebSocket, until it accepts one", async () => {
-  const [events, asked]: [HubEvent[], string[]] = [[], []];
+  const events: HubEvent[] = [];
+  const asked: string[] = [];
   const links = linksThrough([peerAfter([404, 426], asked)], events, true);
   await links.dial(PEER, 60_000);
   expect([asked, links.pinned]).toEqual([["POST", "GET"], true]);
@@ -136,7 +137,8 @@ test.each([
   ["accepts pacing gets batches", { [LINK_HEADER]: "paced" }, packBatch({ number: 0, frames: [Uint8Array.of(7)] })],
   ["runs 0.6.0 gets bare frames", {}, Uint8Array.of(7)],
 ])("LOAD-12: a peer that %s", async (_, answered, expected) => {
-  const [sent, events]: [Uint8Array[], HubEvent[]] = [[], []];
+  const sent: Uint8Array[] = [];
+  const events: HubEvent[] = [];
   const webSocket = Object.assign(new EventTarget(), { accept: () => {}, close: () => {}, send: sent.push.bind(sent) });
   const peer: Dialler = async ({ headers }) => {
     expect(headers.get(LINK_HEADER)).toBe("paced");

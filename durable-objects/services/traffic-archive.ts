@@ -122,7 +122,8 @@ export class TrafficArchive implements AddedTables {
 /** A lost region changes all its spans at once, and building their queries would take longer than running them. */
 function spanWriter(db: DrizzleSqliteDODatabase): (span: Span) => void {
   const { placeholder } = sql;
-  const [cluster, service] = [placeholder("cluster"), placeholder("service")];
+  const cluster = placeholder("cluster");
+  const service = placeholder("service");
   const end = db
     .update(uptime)
     .set({ until: sql`${placeholder("until")}` })

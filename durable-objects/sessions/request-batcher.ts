@@ -52,7 +52,8 @@ export class RequestBatcher {
   }
 
   #flush(): void {
-    const [questions, waits] = [this.#questions, this.#waits];
+    const questions = this.#questions;
+    const waits = this.#waits;
     const resolvers: (((reply: Reply) => void) | null)[] = this.#resolvers;
     if (questions.length === 0) return;
     this.#questions = [];

@@ -41,7 +41,8 @@ export class HubTimers {
       this.#armedAt = null;
       if (this.#mustRing) this.ringSoon();
     }
-    const [restMs, isWorking] = [this.#clocks.restMs(), this.#clocks.isWorking()];
+    const restMs = this.#clocks.restMs();
+    const isWorking = this.#clocks.isWorking();
     const needs = { earliest: this.#table.earliest, armedAt: this.#armedAt, restMs, isWorking };
     const { memoryAt, alarmAt } = planWake(needs, now);
     if (alarmAt !== null) {

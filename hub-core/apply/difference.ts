@@ -12,7 +12,8 @@ const SECRET = "(secret)";
 const PAGE_TEXT = "when_down.html";
 
 export function differenceOf(before: Declaration, after: Declaration): Change[] {
-  const [shownBefore, shownAfter] = [withoutSecrets(before, SECRET), withoutSecrets(after, SECRET)];
+  const shownBefore = withoutSecrets(before, SECRET);
+  const shownAfter = withoutSecrets(after, SECRET);
   const about = (kind: Change["kind"], of: (declaration: Declaration) => Described): Change[] =>
     changesOf(kind, [of(before), of(after)], [of(shownBefore), of(shownAfter)]);
   return [
@@ -79,7 +80,8 @@ function fieldsOf(object: object, prefix = "", fields = new Map<string, string>(
 
 function changesOf(kind: Change["kind"], [before, after]: Sides, [from, to]: Sides): Change[] {
   return [...new Set([...after.keys(), ...before.keys()])].flatMap((name): Change[] => {
-    const [old, wanted] = [before.get(name), after.get(name)];
+    const old = before.get(name);
+    const wanted = after.get(name);
     if (!wanted) return [{ action: "remove", kind, name, fields: [] }];
     const fields = [...new Set([...wanted.keys(), ...(old?.keys() ?? [])])]
       .filter((field) => old?.get(field) !== wanted.get(field))

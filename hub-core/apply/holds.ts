@@ -68,7 +68,8 @@ export function recalled(
 /** `marks` are those of `before`, followed by the remembered ones. */
 export function revivalsOf(before: Outlook, after: Outlook, flows: readonly Flow[], marks: readonly Mark[]): Revival[] {
   if (marks.length === 0) return [];
-  const [byAddress, byService] = [Map.groupBy(marks, (m) => m.address), Map.groupBy(marks, (m) => m.service)];
+  const byAddress = Map.groupBy(marks, (m) => m.address);
+  const byService = Map.groupBy(marks, (m) => m.service);
   const inflows = Map.groupBy(flows, ({ to }) => to);
   const known = new Map([...before.values()].flat().map((server) => [server.id, server]));
   return [...after].flatMap(([service, servers]) => {
@@ -101,7 +102,8 @@ export function revivalsOf(before: Outlook, after: Outlook, flows: readonly Flow
  */
 export function exchangesOf(marks: readonly Mark[], shown: readonly Mark[]): Revival[] {
   const known = marks.filter(isOfLease);
-  const [byAddress, byId] = [Map.groupBy(known, (m) => m.address), Map.groupBy(known, (m) => m.id)];
+  const byAddress = Map.groupBy(known, (m) => m.address);
+  const byId = Map.groupBy(known, (m) => m.id);
   return shown.filter(isOfLease).flatMap(({ id, address, service }): Revival[] => {
     const [other] = byAddress.get(address) ?? [];
     if (!other || (byId.get(id)?.some((mark) => mark.address === address) ?? true)) return [];
@@ -116,7 +118,8 @@ export function remembered(marks: readonly Mark[], shown: readonly Mark[], allow
   const nameOf = (mark: Mark): string => `${subjectOf(mark)} ${isOfLease(mark) ? mark.id : ""}`;
   const lasts = ({ role }: Mark): boolean => role !== "drained" && role !== "trial";
   const current = shown.filter(({ role }) => role !== "drained");
-  const [subjects, names] = [new Set(current.map(subjectOf)), new Set(current.map(nameOf))];
+  const subjects = new Set(current.map(subjectOf));
+  const names = new Set(current.map(nameOf));
   const lifted = Map.groupBy(
     allowed.flatMap(({ cluster, version }) => addressesOf(cluster.record).map((address) => ({ address, version }))),
     ({ address }) => address,

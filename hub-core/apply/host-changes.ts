@@ -25,7 +25,8 @@ export function hostChangesOf(present: Version, wanted: Version): HostChange[] {
   const changes = [...Map.groupBy(wanted.pages, ({ service }) => service)].flatMap(([service, after]) => {
     const before = present.pages.filter((page) => page.service === service);
     if (!before[0] || !after[0]) return [];
-    const [old, next] = [before[0], after[0]];
+    const old = before[0];
+    const next = after[0];
     if (old.site === next.site && old.host_header === next.host_header) return [];
     const hosts = hostsBeside(next, wanted);
     const kept = hostsBeside(old, present).filter((host) => hosts.includes(host));

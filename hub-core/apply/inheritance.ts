@@ -47,7 +47,8 @@ export function inheritedBy(heir: Heir, past: Past): Decision {
     return [...(has(id) || successors.length === 0 ? [id] : []), ...successors.map(({ clusterId }) => clusterId)];
   };
   const known = historyOf(source);
-  const [primaries, readmitted] = [known.primaries.flatMap(idsOf), known.readmitted.map(renamed)];
+  const primaries = known.primaries.flatMap(idsOf);
+  const readmitted = known.readmitted.map(renamed);
   const withHistory = (decision: Decision): Decision => {
     const history = bounded({ ...known, epoch: decision.epoch, primaries, readmitted });
     // An apply writes only the decisions that differ, because a write starts the wait for the leases again.

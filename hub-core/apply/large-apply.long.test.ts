@@ -105,7 +105,8 @@ test("the hubs of an isolate share a declaration, its rules and the index of its
   const { hub, api } = twoRegions();
   const sets = ["g", "west"].map((id) => vi.spyOn(hub(id).registry.declared, "set"));
   api.apply("g", declaration([service("web", inWest("c", 2))]));
-  const [here, there] = [hub("g").features.view.declarations, hub("west").features.view.declarations];
+  const here = hub("g").features.view.declarations;
+  const there = hub("west").features.view.declarations;
   expect(here.all()[0]?.declaration.services).toHaveLength(1);
   expect(here.all()[0]?.declaration).toBe(there.all()[0]?.declaration);
   expect(here.rules.rules[0]).toBe(there.rules.rules[0]);

@@ -24,7 +24,8 @@ export function outlookOf(state: ServingState, namespace: string, services: read
 }
 
 export function flowsOf(present: Declaration, wanted: Declaration): Flow[] {
-  const [before, after] = [sitesByHost(present.sites), sitesByHost(wanted.sites)];
+  const before = sitesByHost(present.sites);
+  const after = sitesByHost(wanted.sites);
   const flows = new Map<string, Flow>();
   const hosts = new Set([...wanted.sites, ...present.sites].flatMap((site) => site.hosts));
   // Hosts that share their site in both declarations are looked up once.

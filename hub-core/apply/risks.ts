@@ -158,7 +158,8 @@ function predecessorsIn({ records }: Version, flows: readonly Flow[]): (address:
   const offers = records.flatMap((record) =>
     addressesOf(record).map((at) => ({ at, service: record.services[0]?.name })),
   );
-  const [byAddress, inflows] = [Map.groupBy(offers, ({ at }) => at), Map.groupBy(flows, ({ to }) => to)];
+  const byAddress = Map.groupBy(offers, ({ at }) => at);
+  const inflows = Map.groupBy(flows, ({ to }) => to);
   return (address) =>
     (byAddress.get(address) ?? []).flatMap(({ service }) => inflows.get(service) ?? []).map(({ from }) => from);
 }
@@ -277,7 +278,8 @@ function typosIn({ present, wanted }: Edit, dropped: readonly Flow[]): Unserved[
   const typos = hostsIn(dropped)
     .slice(0, MAX_COMPARED_HOSTS)
     .flatMap((host) => {
-      const [similar, flow] = [nearestOf(host, added), dropped.find(({ hosts }) => hosts.has(host))];
+      const similar = nearestOf(host, added);
+      const flow = dropped.find(({ hosts }) => hosts.has(host));
       const reasons = [`its site has visitors, and the file has ${similar} instead`];
       return similar && flow ? [{ service: flow.from, hosts: [host], reasons, similar_host: similar }] : [];
     });

@@ -214,7 +214,8 @@ function secretsIn(declaration: Declaration): Map<string, Secret> {
 function replaceSecrets(declaration: Declaration, replacement: (secret: Secret) => unknown): Declaration {
   const within = (keys: Keys, holders: Secret["holders"], prefix: string): Values =>
     mapValues(holders[0], (value, name) => {
-      const [key, place] = [keys[name], prefix + name];
+      const key = keys[name];
+      const place = prefix + name;
       const replace = (value: unknown, place: string): unknown =>
         replacement({ value, place, sentTo: key?.sentTo, holders });
       // A key that only a newer build knows may be a secret.

@@ -45,7 +45,8 @@ const registering = (clusterId: string, more = {}) =>
     assigned: true,
     cluster: { clusterId, endpoints: [{ url: "https://own.example" }], services: [{ name: "web" }], ...more },
   }) as const;
-const [east, west] = [cluster("a", "east"), cluster("b", "west")];
+const east = cluster("a", "east");
+const west = cluster("b", "west");
 const moved = { ...west, endpoints: [{ url: "https://moved.example" }] };
 
 describe("storing", () => {
@@ -84,7 +85,8 @@ describe("storing", () => {
       ...declaration([service("web", [])], namespace),
       sites: [{ hosts: [host], service: "web", paths: [] }],
     });
-    const [one, other] = [claiming("one", "*.shop.test"), claiming("other", "a.b.shop.test")];
+    const one = claiming("one", "*.shop.test");
+    const other = claiming("other", "a.b.shop.test");
     const plans = [answerOf(api.plan("g", one)), answerOf(api.plan("r-west", other))] as const;
     const writes = [api.write("g", plans[0]), api.write("r-west", plans[1])];
     world.run(500);

@@ -39,7 +39,8 @@ export function unseenAmong(
     return parts ? unpack(parts) : emptyDeclaration(namespace);
   };
   const known = stored(base);
-  const [ours, edited] = [lookUp(changes), lookUp(base ? differenceOf(known, wanted) : [])];
+  const ours = lookUp(changes);
+  const edited = lookUp(base ? differenceOf(known, wanted) : []);
   // A file that contains a part of the latest change is newer than it, so its own new values are deliberate.
   const isPulled = differenceOf(stored(versions[1]), present).some((latest) =>
     latest.action === "change"
@@ -78,7 +79,9 @@ function restoredFor(receipt: string | undefined, { versions }: Head): StoredVer
 function keepsItems(theirs: Field, ours: Field): boolean {
   // Equal texts stand for secrets or pages that differ.
   if (theirs.to === null || theirs.to === ours.to) return false;
-  const [before, after, next] = [itemsOf(theirs.from), itemsOf(theirs.to), itemsOf(ours.to)];
+  const before = itemsOf(theirs.from);
+  const after = itemsOf(theirs.to);
+  const next = itemsOf(ours.to);
   const changed = [...before, ...after].filter((item) => before.has(item) !== after.has(item));
   return changed.length > 0 && changed.every((item) => after.has(item) === next.has(item));
 }

@@ -113,7 +113,9 @@ export class Hub {
   constructor(options: HubOptions, now: Millis) {
     const { stored, features, relays } = options;
     const config = ownConfig(options.config);
-    const [self, metrics, random] = [config.hub, this.metrics, new Random(options.seed)];
+    const self = config.hub;
+    const metrics = this.metrics;
+    const random = new Random(options.seed);
     const records = [...features.flatMap((feature) => feature.records), ...relays];
     const setup: Setup = { options, records, random, instance: random.uint32() };
     this.self = self;

@@ -82,7 +82,8 @@ test("RAFT-84: three of five nodes serve within 5 s", () => {
 
 test.each([3, 5])("RAFT-84: %i nodes serve whenever most of them run, while stops and starts alternate", (size) => {
   const ids = [..."abcde".slice(0, size)];
-  const [servers, random] = [new Servers(FIVE_SERVERS.slice(0, size)).start(...ids), new Random(size)];
+  const servers = new Servers(FIVE_SERVERS.slice(0, size)).start(...ids);
+  const random = new Random(size);
   const { world } = servers;
   for (let step = 0; step < 50; step++) {
     const id = random.pick(ids) ?? "";
@@ -109,7 +110,8 @@ test.each([
     for (const at of others) expect([servers.put(at, id + at), groupAt(servers, at).voters]).toEqual([201, others]);
     servers.start(id);
   }
-  const [token, last] = [write(servers, "a"), ids.slice(-1)];
+  const token = write(servers, "a");
+  const last = ids.slice(-1);
   expect(
     write(
       servers

@@ -116,7 +116,8 @@ function uncheckedAt(...ports: number[]): () => Promise<Probe | undefined> {
 test("a service without a health URL is unhealthy while its endpoints have stopped listening", async () => {
   const server = createServer();
   const port = await portOf(server);
-  const [alone, besideUnreached] = [uncheckedAt(port), uncheckedAt(port, CLOSED_PORT)];
+  const alone = uncheckedAt(port);
+  const besideUnreached = uncheckedAt(port, CLOSED_PORT);
   const accepted: unknown[] = [];
   server.on("connection", (socket) => socket.on("close", () => accepted.push(socket)));
   for (const read of [alone, besideUnreached]) expect(await read()).toMatchObject({ healthy: true });

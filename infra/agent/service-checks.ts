@@ -118,7 +118,9 @@ export class ServiceChecks {
   async read(round: Round, hosts?: ServiceHosts): Promise<readonly Probe[]> {
     this.#noticePause();
     if (this.#pauseMs < Infinity) this.#ticks ??= setInterval(() => this.#noticePause(), this.#pauseMs / 4).unref();
-    const [entries, resumedAt, now] = [this.#entries, this.#resumedAt, steadyNow()];
+    const entries = this.#entries;
+    const resumedAt = this.#resumedAt;
+    const now = steadyNow();
     for (const entry of entries) {
       const keepsPace = round === "scheduled" || (round === "due" && entry.ownIntervalMs !== undefined);
       if (!keepsPace || now >= entry.dueAt) entry.running ??= this.#run(entry, now, hosts);

@@ -46,7 +46,8 @@ export class SpareHeartbeats {
 
   async #send(): Promise<void> {
     const { clusterId, ttlMs, token, stop } = this.#o;
-    const [timer, sentAt] = [this.#timer, steadyNow()];
+    const timer = this.#timer;
+    const sentAt = steadyNow();
     const edges = sentAt - this.#cutOffAt < ttlMs ? this.#o.edges : this.#o.allEdges();
     const identity = this.#o.identity?.() ?? null;
     const report = stop.aborted ? null : await this.#o.report().catch(() => null);

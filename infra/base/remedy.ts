@@ -23,7 +23,8 @@ export function flagsIn(sentence: string): string[] {
 
 /** A sentence is said if the message names all its commands, all its flags, or most of its words. */
 function isSaid(sentence: string, message: string): boolean {
-  const [commands, flags] = [commandsIn(sentence), flagsIn(sentence)];
+  const commands = commandsIn(sentence);
+  const flags = flagsIn(sentence);
   if (commands.length > 0) return commands.every((words) => message.includes(`mpreg ${words}`));
   if (flags.length > 0 && flags.every((flag) => message.includes(flag))) return true;
   const said = new Set(stemsOf(message));

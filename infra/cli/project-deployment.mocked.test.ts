@@ -22,7 +22,8 @@ beforeEach(() => {
     return new Response(null, { status: 404 });
   });
   vi.stubEnv("JWT_SECRET_KEY", "cd34".repeat(16));
-  const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), "mpreg-project-"))];
+  const before = process.cwd();
+  const folder = mkdtempSync(join(tmpdir(), "mpreg-project-"));
   process.chdir(folder);
   return () => {
     process.chdir(before);

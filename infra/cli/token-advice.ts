@@ -31,7 +31,8 @@ export function foreignUrlAdvice(planet: string | undefined): Advice {
 
 /** `userKey` names the variable that has the project's signing key. */
 export async function signedTokenAdvice(userKey: string | null): Promise<Advice> {
-  const [secrets, federation] = [inProject(SECRETS_FILE), inProject(FEDERATION_FILE)];
+  const secrets = inProject(SECRETS_FILE);
+  const federation = inProject(FEDERATION_FILE);
   if (userKey === null)
     return () => [
       `${federation} names no secret key to sign with. Pass your issuer's token with --token or MPREG_TOKEN`,

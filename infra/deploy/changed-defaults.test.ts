@@ -14,7 +14,8 @@ proxy: { protect_visits: true }`;
 const KEYS = "jwks_url: https://login.example/keys";
 const WRITTEN_KEYS = "jwks: { keys: [{ kty: OKP, crv: Ed25519, x: 11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo }] }";
 const CLOSED = "authorization: { open: [/health] }";
-const [PATHS, AUDIENCE] = ["security.authorization.open", "security.authentication.audience"];
+const PATHS = "security.authorization.open";
+const AUDIENCE = "security.authentication.audience";
 const MAPPING = "security.authorization.role_mapping";
 
 test.each([

@@ -60,7 +60,8 @@ test("the site script's namespace is created in its jurisdiction, and only once"
   const [account, { namespaces }] = await accountWith([]);
   const script = { settings: { shared: {}, own: {} } } as SiteScript;
   const bound = async () => (await withSiteCopy(script, account, federationIn("eu"), () => {})).settings.own;
-  const [first, second] = [await bound(), await bound()];
+  const first = await bound();
+  const second = await bound();
   expect(namespaces).toMatchObject([{ title: "mpreg-sites-shop-site-copy", jurisdiction: "eu" }]);
   expect([first, second]).toEqual(Array(2).fill({ kv_namespaces: [{ binding: "SITE_COPY", id: namespaces[0]?.id }] }));
 });

@@ -91,7 +91,8 @@ async function readWithoutSecrets(file: string, folderNamespace: string | undefi
 
 export function deployableSites(declarations: readonly Declaration[], federation: Federation): DeployableSites {
   const script = sharedScriptOf("sites", federation.name);
-  const [hosts, direct] = [hostsWith("proxy", declarations), hostsWith("dns", declarations)];
+  const hosts = hostsWith("proxy", declarations);
+  const direct = hostsWith("dns", declarations);
   const claimed = new HostTable(hosts.map((host) => [host, host]));
   const obstacles = hosts.flatMap(hostObstacles);
   for (const host of direct) {

@@ -27,7 +27,8 @@ export function expectedMemory(federation: Federation, clusters: number, like = 
   const { regions, hubs: all } = federation;
   const each = clusters / all.length;
   const withDetailsOf = (origins: number): MemoryEstimate => {
-    const [held, others] = [origins * each, OF_HUB.records * all.length];
+    const held = origins * each;
+    const others = OF_HUB.records * all.length;
     return estimateMemory({
       clusters: { used: each },
       records: { used: held + others },

@@ -74,7 +74,8 @@ test("checks of clusters keep a hub of the economy profile awake for longer, and
 });
 
 test("Prometheus costs a request and a row of each hub, every time", async () => {
-  const [without, scraped] = [await plan("planet.yaml"), await plan("planet.yaml", 0, {}, 30)];
+  const without = await plan("planet.yaml");
+  const scraped = await plan("planet.yaml", 0, {}, 30);
   const hubs = without.regions.flatMap((region) => region.hubs).length;
   const looks = (30 * 24 * 3_600) / 30;
   const more = scraped.bills.economy?.lines.map(({ item, per_month }, i) => {
@@ -131,7 +132,8 @@ test("a number of clusters replaces those of the file in the limits, the memory 
   const largest = await readDeployable(join(import.meta.dirname, "../topologies/largest.yaml"));
   const planned = (clusters: number) =>
     planOf(largest, {}, { profiles: PROFILES, clusters, rps: 0, scrapeInterval: 0 });
-  const [few, many] = [planned(2_000), planned(20_000)];
+  const few = planned(2_000);
+  const many = planned(20_000);
   expect(many.limits[2]).toMatchObject({ limit: "max_clusters", used: 20_000, max: 21_100 });
   expect(many.bills.economy?.monthly).toBeGreaterThan(few.bills.economy?.monthly ?? 0);
   expect(many.memory.map(({ hubs }) => hubs)).toEqual([22, ...Array(9).fill(21)]);

@@ -113,7 +113,8 @@ function textsIn(workerConfig: string | undefined): string[] {
 /** Describes the bindings of the user's Worker to regions that `writeRepositoryFiles` would remove. */
 export async function lostBindings({ federation }: Deployable, folder: WranglerFolder): Promise<string[]> {
   if (folder.workerConfig === undefined) return [];
-  const [file, texts] = [basename(folder.workerConfig), textsIn(folder.workerConfig)];
+  const file = basename(folder.workerConfig);
+  const texts = textsIn(folder.workerConfig);
   const kept = federation.regions.map(({ id }) => scriptOf(id));
   const before = (await lastWritten(folder))?.federation.regions.map(({ id }) => scriptOf(id)) ?? [];
   return before

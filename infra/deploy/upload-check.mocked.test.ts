@@ -23,7 +23,8 @@ const SHIPPED = await readFile(join(import.meta.dirname, "../topologies/three-re
 const edited = (from = "", to = "") => deployable(SHIPPED.replace(": example", ": acme").replace(from, to), "my.yaml");
 const federation = edited();
 const IN_EU = edited("id: eu-west,", "$& jurisdiction: eu,");
-const [A, B] = ["a".repeat(32), "b".repeat(32)];
+const A = "a".repeat(32);
+const B = "b".repeat(32);
 const lines = (peer: string, user = A): string => `MPREG_PEER_KEY=${peer}\nJWT_SECRET_KEY=${user}\n`;
 
 let directory: string;

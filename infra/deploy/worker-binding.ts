@@ -13,7 +13,8 @@ export interface WorkerBinding {
 
 /** The binding as the file's format writes it. */
 export function bindingText(file: string, { service, role, namespace }: WorkerBinding): string {
-  const [script, names] = [JSON.stringify(service), JSON.stringify([namespace])];
+  const script = JSON.stringify(service);
+  const names = JSON.stringify([namespace]);
   if (file.endsWith(".ts"))
     return `${BINDING}: bindings.worker({ worker: ${script}, exportName: "Api", props: { role: "${role}", namespaces: ${names} } }),`;
   if (file.endsWith(".toml"))

@@ -41,7 +41,9 @@ test("a group is waited for until its leader answers", async () => {
 });
 
 test("after the wait, each group that does not accept writes is returned with the reason", async () => {
-  const [eu, us, sa] = [await edge(votes(1, 2)), await edge(votes(2, 2)), await edge(WRITES)];
+  const eu = await edge(votes(1, 2));
+  const us = await edge(votes(2, 2));
+  const sa = await edge(WRITES);
   const groups = Object.entries({ eu, us, sa }).map(([id, { url }]) => ({ id, scope: `region:${id}`, edges: [url] }));
   const lines: string[] = [];
   expect([...(await awaitGroups(groups, patience(0, lines)))]).toEqual([
@@ -68,7 +70,8 @@ test("a group that refuses writes for another reason is named with that reason",
 });
 
 test("a region that is cut off does not keep the global group from being up", async () => {
-  const [cutOff, well] = [await edge(votes(1, 3)), await edge(WRITES)];
+  const cutOff = await edge(votes(1, 3));
+  const well = await edge(WRITES);
   const global = { id: "global", scope: "global", edges: [cutOff.url, well.url] };
   expect(await awaitGroups([global], patience(10_000))).toEqual(new Map());
 });

@@ -24,7 +24,8 @@ test("a living supervisor is known by its command line, however narrow the termi
 });
 
 test("a lock with our own pid is stale, and another live pid is the owner if its command line cannot be read", async () => {
-  const [own, parent] = [process.pid, process.ppid];
+  const own = process.pid;
+  const parent = process.ppid;
   expect(await Promise.all([isStillThere(own, /./), isStillThere(parent, /./)])).toEqual([false, true]);
   expect(await isStillThere(parent, /no such command/)).toBe(false);
   vi.stubEnv("PATH", "/nowhere");

@@ -9,7 +9,8 @@ let used = POOL_BYTES;
 export function randomIds(template: string): () => string {
   const codes = Array.from(template, (character) => character.charCodeAt(0));
   const placesOf = (mark: string): number[] => [...codes.keys()].filter((at) => template[at] === mark);
-  const [digits, variants] = [placesOf("x"), placesOf("y")];
+  const digits = placesOf("x");
+  const variants = placesOf("y");
   return () => {
     if (used + codes.length > POOL_BYTES) {
       crypto.getRandomValues(pool);

@@ -246,7 +246,9 @@ test("LAT-10: measurements and probes end with the traffic", async () => {
 });
 
 test("LAT-11: forbidden endpoints, a service's only cluster and a single request cause no probe", async () => {
-  const [forbidden, alone, once] = [new Caller(), new Caller({ london: CLUSTERS.london }), new Caller()];
+  const forbidden = new Caller();
+  const alone = new Caller({ london: CLUSTERS.london });
+  const once = new Caller();
   forbidden.mayProbe = () => false;
   await Promise.all([forbidden.run(100), alone.run(100), once.run(1)]);
   await once.run(10, []);

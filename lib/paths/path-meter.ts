@@ -175,7 +175,8 @@ export class PathMeter {
     const typicalGapMs = this.#gaps.toSorted((a, b) => a - b)[this.#gaps.length >> 1] ?? 0;
     for (const [at, [path, { cluster_id }]] of [...due].entries()) {
       path.judge(typicalGapMs);
-      const [was, is] = [before[at], path.measured(cluster_id, this.#o.now())[0]];
+      const was = before[at];
+      const is = path.measured(cluster_id, this.#o.now())[0];
       // The other clients of this place should not wait for such news.
       if (was?.kind === "connection" && is && Math.abs(is.rttMs - was.rttMs) > CLEARLY_MS) this.#reportedAt = -Infinity;
     }

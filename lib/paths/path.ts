@@ -139,7 +139,8 @@ export class Path {
 
   /** Returns the handshakes' time, or else the fastest response's, unless it has expired. */
   measured(to: ClusterId, now: Millis): MeasuredPath[] {
-    const [connection, rttMs] = [this.#connection, this.#trustedMs];
+    const connection = this.#connection;
+    const rttMs = this.#trustedMs;
     const isWatched = Math.abs(now - this.activeAt) < EVIDENCE_MS;
     if (connection && rttMs !== null && isWatched && Math.abs(now - connection.observedAt) < EVERY_MS + EVIDENCE_MS)
       return [{ to, kind: "connection", ...connection, rttMs }];

@@ -251,7 +251,8 @@ export class Outliers {
 
   /** Whether the endpoint fails significantly more often than the others (two-proportion z-test). */
   #standsOut({ requests, bad }: EndpointStats): boolean {
-    let [there, badThere] = [-requests, -bad];
+    let there = -requests;
+    let badThere = -bad;
     for (const seen of this.#of.values()) [there, badThere] = [there + seen.requests, badThere + seen.bad];
     if (Math.min(requests, there) < RATES.leastRequests) return false;
     const share = (bad + badThere) / (requests + there);

@@ -203,7 +203,8 @@ export class VisitChoice implements Choice {
 
   /** Chooses one of the next two endpoints by their shares. A backup is no match for a peer with a higher priority. */
   #spread(others: readonly Target[]): Target | undefined {
-    const [kind, now] = [kindOf(this.#context.visit), Date.now()];
+    const kind = kindOf(this.#context.visit);
+    const now = Date.now();
     const rankOf = ({ score = Infinity }: Target): number => rankIn(score);
     const hosts = others
       .filter((each) => !isDoubted(this.#cautionOf(each)))

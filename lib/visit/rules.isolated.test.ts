@@ -22,7 +22,8 @@ type Rules = VisitRules<Page | ProblemAnswer>;
 type Reply = Answer & { readonly headers: Headers };
 
 const targetOf = (id: string): Target => ({ cluster_id: id, hub_id: "hub", url: `https://${id}.example/base` });
-const [A, B] = [targetOf("a"), targetOf("b")];
+const A = targetOf("a");
+const B = targetOf("b");
 const LIMITS = { timeoutMs: 60_000, maxRequestBytes: 1_000, maxAttempts: 3, hedgeAfter: 5_000, retryPart: 1 };
 const reply = (status = 200, headers: Record<string, string> = {}): Reply => ({
   status,

@@ -143,7 +143,8 @@ export class SlowRead implements Hedging {
     const { source } = this.#context;
     const { outliers } = source.stats;
     const times = probedAt.get(outliers) ?? new BoundedMap(MAX_ENDPOINTS);
-    const [last = 0, now] = [times.get(key), Date.now()];
+    const last = times.get(key) ?? 0;
+    const now = Date.now();
     if (outliers.hasRespondedSince(key, since)) return since;
     if (since <= last && last <= now) return last;
     probedAt.set(outliers, times);

@@ -168,10 +168,8 @@ const WAYS: Record<string, () => Promise<unknown>> = {
   "/proxy": () => draw(async () => (await send("/proxy/web/")).headers.get("x-server")),
   site() {
     const MPREG_SITE_REGIONS = JSON.stringify([{ id: "us-east", url: EDGE, coordinates: HERE }]);
-    const [worker, own] = [
-      siteWorker(),
-      { MPREG_PEER_KEY: env.MPREG_PEER_KEY as string, MPREG_SELF_HOSTED: "1", MPREG_SITE_REGIONS } as SiteEnv,
-    ];
+    const worker = siteWorker();
+    const own = { MPREG_PEER_KEY: env.MPREG_PEER_KEY as string, MPREG_SELF_HOSTED: "1", MPREG_SITE_REGIONS } as SiteEnv;
     return draw(async () =>
       (await worker.fetch(new Request("https://web.default.test"), own, ctx)).headers.get("x-server"),
     );

@@ -147,7 +147,8 @@ test("windows and ballots that ended after the backup are reported and stay ende
   for (const id of ["spare", "static"]) await register(edge, id);
   await register(edge, "beating", { ttl_ms: DAY });
   for (const id of ["static", "beating"]) await maintain(edge, id, { starts_at: inHours(1), ends_at: inHours(2) });
-  const [short, long] = [await propose(edge, "short", { timeout_ms: DAY }), await propose(edge, "long")];
+  const short = await propose(edge, "short", { timeout_ms: DAY });
+  const long = await propose(edge, "long");
   const { expires_at } = await get(edge, long);
   const taken = await backup();
   vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 2 * DAY });
@@ -167,10 +168,8 @@ test("windows and ballots that ended after the backup are reported and stay ende
 test("a ballot keeps its id and its condition, and a repeated restore neither copies nor reopens it", async () => {
   await write(edge, "PUT", "/api/state/other", 0);
   const { version } = await write(edge, "PUT", "/api/state/limit", 1);
-  const [kept, overtaken] = [
-    await propose(edge, "limit", { expect: { version }, value: JSON.rawJSON("2.10") }),
-    await propose(edge, "absent", { expect: { version: 0 } }),
-  ];
+  const kept = await propose(edge, "limit", { expect: { version }, value: JSON.rawJSON("2.10") });
+  const overtaken = await propose(edge, "absent", { expect: { version: 0 } });
   const taken = await backup();
   expect(await restore(taken)).toMatchObject({ groups: [{ proposals: { entries: 2, written: 2 } }] });
   expect(await restore(taken)).toMatchObject({ groups: [{ proposals: { entries: 2, written: 0, ended: 0 } }] });

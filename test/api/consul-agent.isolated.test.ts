@@ -85,7 +85,8 @@ test("an operator's drain outlasts the restart of an agent with an operator's to
 
 test("a replaced agent does not remove its successor", async () => {
   const { send, startAgent } = await startLab();
-  const [first, second] = [await startAgent("https://a.test"), await startAgent("https://b.test")];
+  const first = await startAgent("https://a.test");
+  const second = await startAgent("https://b.test");
   await first.set(null);
   expect((await send("GET", "/api/clusters/web")).endpoints).toMatchObject([{ url: "https://b.test" }]);
   await second.set(null);

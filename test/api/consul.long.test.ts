@@ -256,10 +256,8 @@ test("a limited token works in its own namespace, and sees nothing of others", a
   await send("PUT /v1/agent/service/register", { Name: "web", Address: "b.test", Tags: ["shop"] }, SHOP);
   expect((await send("GET /v1/catalog/services", undefined, SHOP)).json).toEqual({ web: ["shop"] });
   expect((await send("GET /v1/catalog/services?ns=default", undefined, SHOP)).json).toEqual({});
-  const [other, own] = [
-    (await send("PUT /v1/session/create")).json.ID,
-    (await send("PUT /v1/session/create", {}, SHOP)).json.ID,
-  ];
+  const other = (await send("PUT /v1/session/create")).json.ID;
+  const own = (await send("PUT /v1/session/create", {}, SHOP)).json.ID;
   await send(`PUT /v1/kv/shop/held?acquire=${other}`);
   expect((await send(`PUT /v1/kv/shop/held?acquire=${own}`, "", SHOP)).json).toBe(false);
   expect((await send(`PUT /v1/kv/shop/free?acquire=${own}`, "", SHOP)).json).toBe(true);

@@ -105,7 +105,8 @@ test("proposals and leases are restricted by the namespaces of their keys", asyn
       { kind: "ballot", key, value: 1, timeout_ms: 600_000, threshold: 1 },
       role,
     );
-  const [foreign, own] = [await propose("shop/x", "operator"), await propose("payments/x", "limited")];
+  const foreign = await propose("shop/x", "operator");
+  const own = await propose("payments/x", "limited");
   expect([foreign.status, own.status, (await propose("shop/y", "limited")).status]).toEqual([202, 202, 403]);
   const path = `/api/consensus/proposals/${foreign.value.proposal_id}`;
   expect(await call("GET", path)).toMatchObject(FORBIDDEN);
@@ -120,7 +121,8 @@ test("proposals and leases are restricted by the namespaces of their keys", asyn
     await call("PUT", `/api/state/${key}?lease=${lease_id}`, 1, "operator");
     return `/api/leases/${lease_id}`;
   };
-  const [theirs, ours] = [await lease("shop/lock"), await lease("payments/lock")];
+  const theirs = await lease("shop/lock");
+  const ours = await lease("payments/lock");
   for (const method of ["GET", "PUT", "DELETE"]) {
     expect(await call(method, theirs), method).toMatchObject(FORBIDDEN);
     expect((await call(method, ours)).status, method).toBeLessThan(300);
@@ -161,7 +163,8 @@ test("a list of leases has full pages, and shows a limited token only the leases
 test("reusing another caller's Idempotency-Key does not reveal that caller's result", async () => {
   const grant = async (who: "limited" | "neighbour") =>
     (await call("POST", "/api/leases", { ttl_ms: 60_000 }, who, { "idempotency-key": "job-1" })).value.lease_id;
-  const [theirs, ours] = [await grant("neighbour"), await grant("limited")];
+  const theirs = await grant("neighbour");
+  const ours = await grant("limited");
   expect(ours).not.toBe(theirs);
   expect(await grant("limited")).toBe(ours);
   const write = (key: string, who: "limited" | "neighbour") =>

@@ -23,7 +23,8 @@ async function call(method: string, path: string, token: string | null, body?: o
 const revoke = async (body: object) => call("POST", "/admin/revocations", await tokenOf("root", "r"), body);
 
 test("a revoked token is 401 on every protected route, and open routes still work", async () => {
-  const [stolen, other] = [await tokenOf("ada", "t1"), await tokenOf("ada", "t2")];
+  const stolen = await tokenOf("ada", "t1");
+  const other = await tokenOf("ada", "t2");
   const headers = { authorization: `Bearer ${other}` };
   // From here on this edge has the catalog at hand.
   expect((await edge.send("/api/watch?kinds=clusters", { headers })).status).toBe(200);
@@ -96,7 +97,8 @@ test("a retry with the same Idempotency-Key gets the first answer, and another r
 });
 
 test.each([[["ada ", "ada"]], [["ada "]]])("DECIDE-10: undoing ada removes the spellings %j", async (spellings) => {
-  const [root, ada] = [await tokenOf("root", "r"), await tokenOf("ada", "a")];
+  const root = await tokenOf("root", "r");
+  const ada = await tokenOf("ada", "a");
   for (const subject of [...spellings, "Ada"]) await revoke({ subject });
   expect((await call("GET", "/api/status", ada)).status).toBe(401);
   expect((await call("DELETE", "/admin/revocations/subjects/ada", root)).status).toBe(204);

@@ -9,7 +9,8 @@ import { serviceStateOf } from "../../workers/edge/services/state.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 
 const at = (latitude: number, longitude: number) => ({ coordinates: { latitude, longitude } });
-const [a, b] = [cluster("a", "us-east", at(40, -74)), cluster("b", "us-east", at(37, -122))];
+const a = cluster("a", "us-east", at(40, -74));
+const b = cluster("b", "us-east", at(37, -122));
 const shop = (clusters = [a, b]) =>
   declaration([service("web", clusters, { request_headers: { "x-key": "hunter2" } })]);
 
@@ -396,7 +397,8 @@ test("SITE-32: maintenance follows the closed application's visitors, and return
   };
   await closedAfter(site("web", "*.shop.test", "alias.test"), site("blog", "blog.test"));
   await send(edge, "/api/sites/maintenance", { host: "alias.test", on: true });
-  const [web, blog] = [site("web", "*.shop.test"), site("blog", "blog.test", "alias.test")];
+  const web = site("web", "*.shop.test");
+  const blog = site("blog", "blog.test", "alias.test");
   expect(await closedAfter(web, blog)).toEqual(["*.shop.test"]);
   const both = ["*.shop.test", "eu.shop.test"];
   expect(await closedAfter(web, site("web", "eu.shop.test"), site("blog", "news.shop.test"))).toEqual(both);

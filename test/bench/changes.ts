@@ -131,7 +131,8 @@ async function fillAndMeasureWrites(): Promise<void> {
   await allHubsHave(CLUSTERS - SAMPLE);
   const late = await costsOfWrites(CLUSTERS + 2 * SAMPLE);
   for (const [i, name] of Object.keys(WRITES).entries()) {
-    const [a = 0, b = 0] = [early[i], late[i]];
+    const a = early[i] ?? 0;
+    const b = late[i] ?? 0;
     report(`CPU time of an early and a late ${name}`, `${span(a)}, ${span(b)}: ${(b / a).toFixed(2)} times`);
   }
   await limit.map(numbers(CLUSTERS - SAMPLE, CLUSTERS), register);

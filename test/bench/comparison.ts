@@ -118,11 +118,9 @@ async function compare(): Promise<undefined> {
 async function compareWithConsul(): Promise<undefined> {
   const [lab, consul] = await Promise.all([starting[1], startConsul(workspace)]);
   const systems = [consul, await mpregSystem(lab)];
-  const [first, second, third] = [
-    await startInstance(workspace),
-    await startInstance(workspace),
-    await startInstance(workspace),
-  ];
+  const first = await startInstance(workspace);
+  const second = await startInstance(workspace);
+  const third = await startInstance(workspace);
   const service: Service = { name: "steady", instances: [first, second, third] };
   const catalogs = systems.flatMap((system) => system.catalogs);
   await offer(systems, catalogs, service);

@@ -33,7 +33,8 @@ function requestsOf(kind: "route" | "proxy", services: number): Sent[] {
   const random = new Random(1);
   const any = <T>(all: readonly T[]): T => all[random.uint32() % all.length] as T;
   return Array.from({ length: REQUESTS }, () => {
-    const [service, { latitude, longitude }] = [serviceOf(random.uint32() % services), any(CITIES)];
+    const service = serviceOf(random.uint32() % services);
+    const { latitude, longitude } = any(CITIES);
     const headers = { ...VISITOR, authorization: `Bearer ${any(TOKENS)}` };
     if (kind === "proxy") return { path: `/proxy/${service}/items/${random.uint32() % 1_000}`, headers };
     const sticky = `user-${random.uint32().toString(36)}`;
@@ -49,7 +50,8 @@ const subjectOf = (title: string, process: Process, requests: readonly Sent[]): 
   rounds: [],
 });
 
-const [routes, proxied] = [requestsOf("route", SERVICES), requestsOf("proxy", SERVICES)];
+const routes = requestsOf("route", SERVICES);
+const proxied = requestsOf("proxy", SERVICES);
 const lab = await Lab.open();
 try {
   const edges: { readonly title: string; readonly process: Process }[] = [];

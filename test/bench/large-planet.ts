@@ -25,11 +25,9 @@ const { values } = parseArgs({
 for (const part of values.only.split(",")) {
   if (part === "commands") await import("./large-planet/commands.ts");
   else if (part === "hubs") {
-    const [regions, idleMs, fillMs] = [
-      Number(values.regions),
-      1_000 * Number(values.idle),
-      1_000 * Number(values.fill),
-    ];
+    const regions = Number(values.regions);
+    const idleMs = 1_000 * Number(values.idle);
+    const fillMs = 1_000 * Number(values.fill);
     printReport({ ...(await runHubs({ regions, idleMs, fillMs })), machine: thisMachine() }, values.json);
   } else throw new Error(`There is no part named ${part}. The parts are commands and hubs.`);
 }

@@ -68,7 +68,8 @@ async function measure(servers: Servers): Promise<Record<string, string | number
     60_000,
     async () => workers.lives.every(({ seen }) => seen.length > 0) && workers.lastRun(),
   );
-  let [victim, written] = ["", 0];
+  let victim = "";
+  let written = 0;
   const changeSetting = async (endAt: number): Promise<void> => {
     for (; Date.now() < endAt; await sleep(500, null, stop))
       await servers
@@ -78,7 +79,8 @@ async function measure(servers: Servers): Promise<Record<string, string | number
   await changeSetting(Date.now() + 5_000);
   const times = [Date.now()];
   for (let round = 0; round < rounds; round++) {
-    const [{ fault, hitsWorker }, startAt] = [CASES[round % CASES.length] as (typeof CASES)[number], Date.now()];
+    const { fault, hitsWorker } = CASES[round % CASES.length] as (typeof CASES)[number];
+    const startAt = Date.now();
     victim = ((await workers.lastRun()) as Run).worker;
     const heals = [await servers.strike(victim, fault), ...(hitsWorker ? [workers.strike(victim, fault)] : [])];
     try {

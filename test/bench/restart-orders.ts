@@ -20,7 +20,8 @@ import { distinctOrders, everyOrder, type Order, ordersOfFive, textOf } from "./
 import { etcd, mpreg, type Place, type System } from "./restart-orders/systems.ts";
 import { medianAndRange, printReport, thisMachine } from "./table.ts";
 
-const [flag, text] = [{ type: "boolean" }, { type: "string" }] as const;
+const flag = { type: "boolean" } as const;
+const text = { type: "string" } as const;
 const { values } = parseArgs({
   options: { all: flag, quick: flag, json: flag, only: text, match: text, command: text, results: text, minutes: text },
 });

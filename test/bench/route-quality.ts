@@ -62,7 +62,8 @@ function refuse(message: string): never {
 }
 
 function readOptions() {
-  const [flag, text] = [{ type: "boolean", default: false }, { type: "string" }] as const;
+  const flag = { type: "boolean", default: false } as const;
+  const text = { type: "string" } as const;
   const options = {
     matrix: { type: "string", multiple: true },
     ...{ only: text, seed: text, jobs: text },
@@ -113,7 +114,8 @@ function planRuns(truths: readonly Truth[]): Run[] {
 async function play({ truth, scenario }: Run, map: Answers): Promise<Outcome> {
   const directory = mkdtempSync(join(tools, `${scenario}-`));
   const job: Job = { scenario, exam: truth.exam, map, product, seed, isQuick: options.quick, tools, directory };
-  const [jobFile, logFile] = [join(directory, "job.json"), join(directory, "log")];
+  const jobFile = join(directory, "job.json");
+  const logFile = join(directory, "log");
   writeFileSync(jobFile, JSON.stringify(job));
   const log = openSync(logFile, "w");
   const program = [process.execPath, join(import.meta.dirname, "route-quality/play.ts"), jobFile];

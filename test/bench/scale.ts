@@ -31,7 +31,8 @@ const { values } = parseArgs({
     json: { type: "boolean", default: false },
   },
 });
-const [regions, locals] = [Number(values.regions), Number(values.locals)];
+const regions = Number(values.regions);
+const locals = Number(values.locals);
 const each = values.clusters ? Math.ceil(Number(values.clusters) / regions / locals) : Number(values.each);
 if (!Object.hasOwn(SHAPES, values.shape))
   throw new Error(`There is no shape "${values.shape}". Choose from ${Object.keys(SHAPES)}.`);

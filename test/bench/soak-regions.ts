@@ -155,6 +155,7 @@ function sum(numbers: readonly number[]): number {
 function memoryFaults(kind: "live" | "resident", startedAt: number): string[] {
   const settled = samples.filter(({ at }) => at - startedAt > SETTLED_AFTER_MS).map((sample) => sample[kind]);
   const half = Math.ceil(settled.length / 2);
-  const [before, after] = [Math.max(...settled.slice(0, half)), Math.max(...settled.slice(half))];
+  const before = Math.max(...settled.slice(0, half));
+  const after = Math.max(...settled.slice(half));
   return after > before * LEVEL ? [`${kind} memory grew from ${before.toFixed()} to ${after.toFixed()} MB`] : [];
 }

@@ -155,7 +155,8 @@ function timesUnused({ served }: Clients, startedAt: number): string[] {
 }
 
 function memoryFaults(samples: readonly Sample[]): string[] {
-  const [first, last] = [samples[0], samples.at(-1)];
+  const first = samples[0];
+  const last = samples.at(-1);
   const ended = [...(first?.processes.keys() ?? [])].filter((pid) => !last?.processes.has(pid));
   const found = ended.map((pid) => `process ${pid} has ended`);
   for (const [pid, [before, after]] of growth(samples))

@@ -21,7 +21,8 @@ import { EVENTS, REAL_CALLERS, REPORTS, type Run, VIRTUAL_CALLERS } from "./surg
 import type { Pair, Result } from "./surges/figures.ts";
 import { printReport, thisMachine } from "./table.ts";
 
-const [TEXT, SWITCH] = [{ type: "string" }, { type: "boolean", default: false }] as const;
+const TEXT = { type: "string" } as const;
+const SWITCH = { type: "boolean", default: false } as const;
 const { values } = parseArgs({
   options: {
     ...{ only: TEXT, callers: TEXT, reports: TEXT, seed: TEXT, seeds: TEXT, scale: TEXT, processes: TEXT },

@@ -76,7 +76,8 @@ async function declareSites(): Promise<RunningCommand> {
   const services = [{ name: "direct", clusters: [{ id: "direct", place: "Ashburn", endpoints }] }, { name: "tunnel" }];
   const sites = SITES.map((service) => ({ hosts: [`${service}.localhost`], service }));
   const cluster = { id: "tunnel", place: "Ashburn", tunnel: true, endpoints };
-  const [sitesFile, clusterFile] = [join(planet.stateDir, "sites.yaml"), join(planet.stateDir, "cluster.yaml")];
+  const sitesFile = join(planet.stateDir, "sites.yaml");
+  const clusterFile = join(planet.stateDir, "cluster.yaml");
   await writeFile(sitesFile, JSON.stringify({ sites, services }));
   await writeFile(clusterFile, JSON.stringify({ cluster, services: [{ name: "tunnel" }] }));
   await planet.mpregJson("apply", sitesFile);

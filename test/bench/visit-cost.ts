@@ -92,7 +92,8 @@ function printComparison(own: Build, other: Build, floor: Life): boolean {
     ),
   ];
   const rows = all.map(([title, figureOf, aim]) => {
-    const [before, now] = [figureOf(other), figureOf(own)];
+    const before = figureOf(other);
+    const now = figureOf(own);
     const cells = [title, before.toFixed(1), now.toFixed(1), (now / before).toFixed(2)];
     if (!aim) return [...cells, "-", "-"];
     const [value, most, text] = "ratio" in aim ? [now / before, aim.ratio, "ratio "] : [now, aim.figure, ""];

@@ -421,7 +421,8 @@ test("with 20,000 clusters, the services view draws one page, and asks neither a
   await visitor.sees("copy-00050");
   expect(await ids.count()).toBe(50);
 
-  const [listings, began] = [searches.length, Date.now()];
+  const listings = searches.length;
+  const began = Date.now();
   for (const body of [1, 2, 3, 4]) {
     const refreshed = page.waitForRequest("**/api/topology/overview*");
     await served(planet, null, "/api/state/event", { method: "PUT", role: "operator", body });

@@ -291,7 +291,8 @@ test("a canary is listed with the reason why it waits, and then as stopped", asy
 });
 
 test("a host's DNS records are shown with their reason, and a pause is shared with the command", async () => {
-  const [namespace, host] = ["files", "files.shop.test"];
+  const namespace = "files";
+  const host = "files.shop.test";
   // This server is both the cluster and a webhook that cannot list records.
   const server = createServer((_, response) => response.end());
   onTestFinished(() => server.close().closeAllConnections());

@@ -28,7 +28,8 @@ function row(label: string, ...cells: readonly (string | number | undefined)[]):
   return label.padEnd(20) + cells.map((cell) => (cell?.toLocaleString("en") ?? "-").padStart(10)).join("");
 }
 
-const [before, now] = [linesByFolder(PREVIOUS_RELEASE), linesByFolder()];
+const before = linesByFolder(PREVIOUS_RELEASE);
+const now = linesByFolder();
 const folders = [...new Set([...before.keys(), ...now.keys()])].filter((folder) => folder !== ALL).sort();
 console.log(row("folder", PREVIOUS_RELEASE, "now"));
 for (const folder of [...folders, ALL])

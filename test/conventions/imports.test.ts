@@ -380,7 +380,8 @@ test("each entry point of an add-on is in use", () => {
 
 /** The sibling folders in which two paths part. Null if one file lies directly in a folder that contains the other. */
 function siblingsOf(path: string, target: string): [string, string] | null {
-  const [from, to] = [path.split("/"), target.split("/")];
+  const from = path.split("/");
+  const to = target.split("/");
   const depth = from.findIndex((name, index) => name !== to[index]) + 1;
   if (depth >= Math.min(from.length, to.length)) return null;
   return [from.slice(0, depth).join("/"), to.slice(0, depth).join("/")];

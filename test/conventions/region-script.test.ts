@@ -77,7 +77,8 @@ test("ROUTE-102: a peer's call loads neither the edge nor its libraries", () => 
 
 test("a first proxied request adds only the proxy", () => {
   const proxy = ["workers/edge/handlers/proxy/passage.ts"];
-  const [route, loaded] = [loadedWith(...FIRST_ROUTE), loadedWith(...FIRST_ROUTE, ...proxy)];
+  const route = loadedWith(...FIRST_ROUTE);
+  const loaded = loadedWith(...FIRST_ROUTE, ...proxy);
   expect(packagesOf(loaded)).toEqual(packagesOf(route));
   expect(bytesOf(loaded) - bytesOf(route)).toBeLessThan(99_000);
 });

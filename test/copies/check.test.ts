@@ -15,7 +15,8 @@ function write(at: number, value: Value, more: Partial<Change> = {}): Change {
 }
 
 function read(at: number, value: Value | undefined, more: Partial<Reading> = {}): Reading {
-  const [start, end] = [at * 1_000, at * 1_000 + 10];
+  const start = at * 1_000;
+  const end = at * 1_000 + 10;
   return { ...ROUTE, isolate: `new-${at}`, dataCentre: "IAD", region: "us", visit: at, start, end, value, ...more };
 }
 

@@ -63,7 +63,8 @@ export class Faults {
 
   /** Sets the clock of a data centre wrong, and corrects it later. */
   async misleadClock(): Promise<void> {
-    const [{ scheduler, history, now }, random] = [this.#stage, this.#random];
+    const { scheduler, history, now } = this.#stage;
+    const random = this.#random;
     const place = random.pick(this.#visitors.places) as DataCentre;
     const wrongMs = 1_000 * (random.pick(CLOCK_ERRORS_SECONDS) as number) * (random.below(2) === 0 ? 1 : -1);
     for (const errorMs of [wrongMs, 0]) {
@@ -75,14 +76,18 @@ export class Faults {
 
   #saveCheckpoint(): void {
     const { platform, now } = this.#stage;
-    const [stored, cached] = [platform.stored.map((values) => new Map(values)), new Map(platform.cached)];
+    const stored = platform.stored.map((values) => new Map(values));
+    const cached = new Map(platform.cached);
     this.#checkpoints.push({ at: now(), disks: platform.disks, stored, cached });
   }
 
   #redeploy(): Promise<void> {
-    const [{ platform, history }, operator, random] = [this.#stage, this.#operator, this.#random];
+    const { platform, history } = this.#stage;
+    const operator = this.#operator;
+    const random = this.#random;
     return operator.paused(async () => {
-      const [keepsKv, keepsIsolates] = [random.below(2) === 0, random.below(2) === 0];
+      const keepsKv = random.below(2) === 0;
+      const keepsIsolates = random.below(2) === 0;
       const fault = this.#begin(
         "redeployment",
         `KV ${keepsKv ? "stays" : "is empty"}, isolates ${keepsIsolates ? "stay" : "are new"}`,
@@ -126,7 +131,8 @@ export class Faults {
   }
 
   async #rollBack(): Promise<void> {
-    const [{ platform, federation, history, now }, random] = [this.#stage, this.#random];
+    const { platform, federation, history, now } = this.#stage;
+    const random = this.#random;
     const { at, stored, cached } = random.pick(this.#checkpoints) as Checkpoint;
     const kind = random.pick(["KV", "the cache", "the form"]);
     const detail =
@@ -155,7 +161,8 @@ export class Faults {
 
   async #breakRegion(kind: HubFault["kind"], outages: readonly Outage[]): Promise<void> {
     const { platform, federation } = this.#stage;
-    const [region, outage] = [this.#random.pick(federation.regions), this.#random.pick(outages) as Outage];
+    const region = this.#random.pick(federation.regions);
+    const outage = this.#random.pick(outages) as Outage;
     const fault = this.#begin(kind, `${region?.id}, ${outage}`);
     if (region) platform.outages.set(region.coordinates, outage);
     fault.end = Infinity;

@@ -72,7 +72,8 @@ function deploy(isEager: boolean): Stage {
   file.setIn(["limits", "max_clusters"], 5_000);
   const deployed = deployable(String(file), "federation.yaml");
   const platform = new Platform(deployed, { count: 1, meanLifeMs: Infinity, killed: 0 }, scheduler);
-  const [history, origin] = [emptyHistory(isEager ? EAGER_AGES : PACED_AGES), scheduler.now];
+  const history = emptyHistory(isEager ? EAGER_AGES : PACED_AGES);
+  const origin = scheduler.now;
   const now = (): number => scheduler.now - origin;
   platform.observer = observerOf(history, now);
   return { scheduler, platform, federation: deployed.federation, history, now };

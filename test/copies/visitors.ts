@@ -135,10 +135,13 @@ export class Visitors {
   /** Reads the items in turn, with the token or else through a binding. */
   #read({ role, place, region, number }: Machine, items: readonly Item[], token?: Item): void {
     const { scheduler, history, now } = this.#stage;
-    const [visit, isProxied, dataCentre] = [this.#visits++, this.#random.below(3) === 0, place.colo ?? ""];
+    const visit = this.#visits++;
+    const isProxied = this.#random.below(3) === 0;
+    const dataCentre = place.colo ?? "";
     scheduler.after(0, { place, machine: number }, async () => {
       for (const item of items) {
-        const [start, startedAt] = [now(), scheduler.now];
+        const start = now();
+        const startedAt = scheduler.now;
         const script = item.kind === "site" ? "" : region;
         const isolate = `${dataCentre}/${script || "site"}/${role}-${number}`;
         const answering = this.#ask(item, place, region, token, isProxied && !item.name.startsWith(FLEET)).then(
@@ -194,7 +197,8 @@ export class Visitors {
 }
 
 async function outcomeOf({ kind }: Item, response: Response): Promise<Outcome> {
-  const [{ status }, text] = [response, await response.text()];
+  const { status } = response;
+  const text = await response.text();
   const body = text.startsWith("{") ? JSON.parse(text) : null;
   if (status === 404 && (kind === "site" || body?.code === "service_unknown")) return { value: null };
   if (status !== 200) return { value: undefined, error: `${status} ${body?.code ?? ""}` };

@@ -16,9 +16,12 @@ import { describeInPrivateNetwork } from "../interop/private-network.ts";
 
 const WWW = "www.shop.test";
 /** It begins as a custom domain, whose server has a name. */
-const [BLOG, NAMED] = ["blog.eu.shop.test", "blog.hosting.test"];
+const BLOG = "blog.eu.shop.test";
+const NAMED = "blog.hosting.test";
 /** Hubs take the addresses of documentation for private. The stand-in maps these to loopback, in a namespace without a way out. */
-const [LONDON, ASHBURN, NEW] = ["93.184.215.1", "93.184.215.2", "93.184.215.3"];
+const LONDON = "93.184.215.1";
+const ASHBURN = "93.184.215.2";
+const NEW = "93.184.215.3";
 const DEPLOY = "deploy --yes --take-over --no-verify";
 const SLOW = { timeout: 900_000 };
 

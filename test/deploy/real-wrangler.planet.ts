@@ -58,14 +58,16 @@ test("Cloudflare refuses the first upload to a free account whose plan cannot be
 
 test("with the paid plan, the deployment ends only when no machine answers 404 any more", async () => {
   cloudflare.plans = ["workers_paid"];
-  let [requests, pagesLeft] = [0, 10];
+  let requests = 0;
+  let pagesLeft = 10;
   cloudflare.isUnknownAt = () => pagesLeft > 0 && ++requests % 20 === 0 && pagesLeft-- > 0;
   await expectEnd("one", 0, [ON_A_TERMINAL, COMMAND, "deploy", "--no-verify"]);
   expect(pagesLeft).toBe(0);
 });
 
 test("a rolling update whose build does not start is rolled back", async () => {
-  const [before, file] = [liveVersion(), join(directory, "one/wrangler.toml")];
+  const before = liveVersion();
+  const file = join(directory, "one/wrangler.toml");
   await writeFile(file, (await readFile(file, "utf8")).replace("vars = { ", '$&MPREG_FEDERATION = "broken", '));
   const told = await expectEnd("one", 1, [COMMAND, "rolling-update", "--force", "--timeout", "10s", "--watch", "0"]);
   expect(told).toContain("one: failed, and was rolled back");

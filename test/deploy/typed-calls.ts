@@ -70,7 +70,9 @@ function sdkCall({ method, url, body }: Cloudflare["calls"][number]): string {
 
 /** One host gets a route, and one a custom domain and then a route. Both are given back, and then hubs change a record. */
 async function recordedCalls(): Promise<Cloudflare["calls"]> {
-  const [script, www, blog] = ["mpreg-sites-shop", "www.shop.test", "blog.shop.test"];
+  const script = "mpreg-sites-shop";
+  const www = "www.shop.test";
+  const blog = "blog.shop.test";
   const state = new Cloudflare();
   state.records = [www, blog].map((name) => ({ id: name, name, type: "A", content: "192.0.2.1", ttl: 300 }));
   state.namespaces = [{ id: "copy", title: `${script}-site-copy` }];

@@ -27,8 +27,10 @@ function code(name: string): string {
 /** The page with each table between its two marks as the code would have it. */
 export function withTables(page: string): string {
   return Object.entries(TABLES).reduce((text, [name, generate]) => {
-    const [begin, end] = [`<!-- ${name}: from the code -->`, `<!-- end of ${name} -->`];
-    const [from, to] = [text.indexOf(begin), text.indexOf(end)];
+    const begin = `<!-- ${name}: from the code -->`;
+    const end = `<!-- end of ${name} -->`;
+    const from = text.indexOf(begin);
+    const to = text.indexOf(end);
     if (from < 0 || to < from) throw new Error(`docs/operation/MONITORING.md lacks the marks ${begin} and ${end}`);
     return `${text.slice(0, from)}${begin}\n\n${generate()}\n\n${text.slice(to)}`;
   }, page);

@@ -33,7 +33,9 @@ function rowsOf(keys: Keys, prefix: string): string[][] {
   const { shape } = fileSchemaOf(keys);
   return Object.entries(keys).flatMap(([stored, key]) => {
     const { name, unit } = inFile(stored);
-    const [schema, usual, below] = [bareSchema(key.schema), defaultOf(key), mappingIn(key.schema)?.keys];
+    const schema = bareSchema(key.schema);
+    const usual = defaultOf(key);
+    const below = mappingIn(key.schema)?.keys;
     const most = schema instanceof z.ZodArray && z.toJSONSchema(schema, { io: "input" }).maxItems;
     const isRequired = !z.safeParse(shape[name], undefined).success;
     const isEmpty = usual === undefined || typeof usual === "object";

@@ -278,7 +278,8 @@ export class Stage {
   }
 
   async #measure(send: (headers: Record<string, string>, number: number) => Promise<Response>): Promise<Outcome> {
-    const [tried, startedAt] = [[] as string[], scheduler.now];
+    const tried = [] as string[];
+    const startedAt = scheduler.now;
     const number = this.#tried.push(tried) - 1;
     const response = await send({ [VISIT_HEADER]: String(number) }, number);
     const { status, headers } = response;

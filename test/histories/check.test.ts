@@ -6,7 +6,9 @@ import { isHistory, type Separation } from "./workload.ts";
 type Step = Partial<Call> & Pick<Call, "kind">;
 
 const EXACT: Clocks = { skewMs: 0, agreedAt: [] };
-const [DRAIN, UNDRAIN, REMOVE] = [{ kind: "drain" }, { kind: "undrain" }, { kind: "remove" }] as const;
+const DRAIN = { kind: "drain" } as const;
+const UNDRAIN = { kind: "undrain" } as const;
+const REMOVE = { kind: "remove" } as const;
 const WINDOW: Step = { kind: "window", window: 7 };
 const TOLD: Step = { kind: "heartbeat", outcome: "refused", code: "id_taken" };
 

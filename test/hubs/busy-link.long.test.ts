@@ -24,7 +24,8 @@ test("LOAD-11: a link that never runs dry leaves time for requests, and is answe
   peer.greet({ oldestVersion: NEWEST_VERSION, newestVersion: NEWEST_VERSION });
   await peer.heard("hello");
 
-  let [pings, isServed] = [0, false];
+  let pings = 0;
+  let isServed = false;
   const pinging = Array.from({ length: UNDER_WAY }, async () => {
     while (!isServed && pings < MOST_PINGS) {
       const seq = ++pings;

@@ -80,7 +80,8 @@ describe.each<[string, () => Promise<Described>]>([
       });
       return { server, cluster_id };
     };
-    const [near, far] = [await start("near", NEAR), await start("far", FAR)];
+    const near = await start("near", NEAR);
+    const far = await start("far", FAR);
     await until("a route to these copies alone", 30_000, async () => {
       const route = await mpreg.route({ service: "checkout", namespace: "shop" }).catch(() => null);
       const ids = route && [route.chosen, ...route.alternatives].map(({ cluster_id }) => cluster_id);

@@ -140,7 +140,8 @@ test("an idle hibernating hub is woken by its alarm or a probe, and is never dec
     const { body } = await read("/hubs/aa-global/metrics");
     return /^membership_failures_total\{[^}]*\} (\d+)/m.exec(String(body))?.[1] ?? "0";
   };
-  const [failed, opened] = [await failures(), await openedAt()];
+  const failed = await failures();
+  const opened = await openedAt();
   await wokenSince(await sleep());
   expect(await failures()).toBe(failed);
   for (const hub of HUBS) await everyoneAlive(us, HUBS.length, hub);

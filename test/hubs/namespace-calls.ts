@@ -74,7 +74,9 @@ export function visits(namespace: string): Call[] {
 
 /** The requests that name something of a team, and leave it as it is. */
 export function reads({ name: namespace, ids }: Team): Call[] {
-  const [cluster, key, prefix] = [`${namespace}-checkout`, `${namespace}/${namespace}-key`, `${namespace}/`];
+  const cluster = `${namespace}-checkout`;
+  const key = `${namespace}/${namespace}-key`;
+  const prefix = `${namespace}/`;
   const dns = encode({ questions: [{ name: "checkout.service.mpreg", type: "SRV" }] });
   return [
     ...visits(namespace),
@@ -112,7 +114,8 @@ export function reads({ name: namespace, ids }: Team): Call[] {
 /** The requests of the namespace `by` that change something of a team, or take one of its names. */
 export function writes(team: Team, by: string): Call[] {
   const { name: namespace, ids, url } = team;
-  const [id, host] = [`${namespace}-checkout`, `www.${namespace}-host.test`];
+  const id = `${namespace}-checkout`;
+  const host = `www.${namespace}-host.test`;
   const inHours = (hours: number): string => new Date(Date.now() + hours * 3_600_000).toISOString();
   const apply = (changed: object): Call =>
     call("applySites", {}, { declaration: { ...declaration({ name: by, url }), ...changed }, dry_run: true });

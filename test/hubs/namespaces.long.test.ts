@@ -113,7 +113,10 @@ async function actFor(name: string, asked: Call, status?: number) {
 
 async function createTeam(name: string, url: string): Promise<Team> {
   const act = (...asked: Parameters<typeof call>) => actFor(name, call(...asked));
-  const [team, namespace, key, value] = [{ name, url }, name, `${name}/${name}-key`, `${name}-value`];
+  const team = { name, url };
+  const namespace = name;
+  const key = `${name}/${name}-key`;
+  const value = `${name}-value`;
   await act("applySites", {}, { declaration: declaration(team) });
   for (const service of ["checkout", "drained", "refusing"])
     await act("registerCluster", {}, registration(team, service));
@@ -192,7 +195,8 @@ test.concurrent.each(["viewer", "operator", "admin", "viewer/hubs/regional-us"])
 );
 
 test.concurrent("sessions and tickets show no name of another namespace", async () => {
-  const [edge, credentials] = [planet.regions.eu as string, await token("viewer", SHOP)];
+  const edge = planet.regions.eu as string;
+  const credentials = await token("viewer", SHOP);
   const calls = allReads().filter(({ path }) => SESSION_ROUTES.test(path));
   for (const send of [inSession(edge, credentials), inSession(`${planet.url}/viewer`), withTicket(edge, credentials)])
     expect(await search(send, calls)).toEqual([]);

@@ -29,7 +29,8 @@ beforeAll(async () => {
 afterAll(() => planet.stop());
 
 test("the hubs of a new region join, are voted in, and are found from regions whose file does not name them", async () => {
-  const [us, eu] = [planet.region("us-east"), planet.region("eu-west")];
+  const us = planet.region("us-east");
+  const eu = planet.region("eu-west");
   for (const region of [eu, us]) await everyoneAlive(region, 4);
   const { status, body } = await call(us, "/hubs/local-lon/health");
   expect(status).toBe(200);

@@ -365,8 +365,10 @@ test.each(["known", "unknown"])(
 );
 
 test("LAT-11: the proxy times handshakes with the clusters that it uses, and routes at its place name them", async () => {
-  let [requests, probes] = [0, 0];
-  let [service, startedAt] = ["", -Infinity];
+  let requests = 0;
+  let probes = 0;
+  let service = "";
+  let startedAt = -Infinity;
   const startService = async (): Promise<void> => {
     [service, startedAt] = [`probed-${requests}`, Date.now()];
     for (const id of [`${service}-a`, `${service}-b`]) {

@@ -219,7 +219,9 @@ test("watchers that share a poll lose nothing when the first one leaves, and are
     await until(`value ${value}`, SOON, async () => to.every(({ heard }) => heard.length >= value));
   };
   const open = (jti: string) => Watcher.open(us, "kinds=state&prefix=shared/", undefined, { jti });
-  const [leaving, staying, revoked] = [await open("leaving"), await open("staying"), await open("revoked")];
+  const leaving = await open("leaving");
+  const staying = await open("staying");
+  const revoked = await open("revoked");
   leaving.close();
   await write(1, [staying, revoked]);
   const revocation = await call(us, "/admin/revocations", {

@@ -53,7 +53,8 @@ test("the client and the agent keep routing after their edge is killed", async (
     topology: join(root, "examples/testing/shop.yaml"),
   });
   onTestFinished(stop);
-  const [edge, port] = [regions["us-east"], await freePort()];
+  const edge = regions["us-east"];
+  const port = await freePort();
   background(project, `npx mpreg-agent --routing ${port} --place Boston --url ${edge} --token ${tokens.viewer}`);
   const program = `import { connect } from "mpreg-client";
     const mpreg = connect({ edges: ["${edge}"], token: "${tokens.viewer}", localRouting: true });

@@ -47,7 +47,8 @@ describeWith(["caddy", "curl"], "a site behind Caddy", () => {
   beforeAll(async () => {
     copy = await startCopy("Dublin");
     port = await freePort();
-    const [api, sites] = [await freePort(), await freePort()];
+    const api = await freePort();
+    const sites = await freePort();
     const node = `
 node: { id: hub-1, region: eu-west, hub_tier: global, coordinates: { latitude: 53.35, longitude: -6.26 } }
 profile: responsive
@@ -211,7 +212,8 @@ describeWith(["current-caddy"], "a Caddy that gets `permission` instead of `ask`
 
   test("serves the certificates that the keeper has, and no other name", async () => {
     const secret = "a secret of this test";
-    const [ca, { cert, key }] = [await authorityOf(secret), await certificateFor(SHOP, secret)];
+    const ca = await authorityOf(secret);
+    const { cert, key } = await certificateFor(SHOP, secret);
     const keeper = createServer(({ url = "" }, response) => {
       const query = new URLSearchParams(url.split("?")[1]);
       response.writeHead((query.get("server_name") ?? query.get("domain")) === SHOP ? 200 : 404).end(cert + key);

@@ -15,7 +15,9 @@ import { INTERNET_PROGRAMS, Internet, type Machine } from "./internet.ts";
 import { describeInPrivateNetwork } from "./private-network.ts";
 import { type Running, Sandbox } from "./programs.ts";
 
-const [WWW, APEX, WILDCARD] = ["www.shop.example", "shop.example", "*.team.shop.example"];
+const WWW = "www.shop.example";
+const APEX = "shop.example";
+const WILDCARD = "*.team.shop.example";
 const NAMES = ["london", "ashburn", "singapore"];
 const WITHIN_MS = 90_000;
 

@@ -46,11 +46,9 @@ describeInPrivateNetwork(DNS_LAB_PROGRAMS, "failover by DNS", () => {
   test.each(["one.shop.example", "*.team.shop.example", "api.child.shop.example"])(
     "%s changes between addresses, a CNAME and TTLs",
     async (host) => {
-      const [both, alias, one] = [
-        records(["198.18.0.7", "2001:db8::7"]),
-        records(["ns.shop.example"]),
-        records(["198.18.0.8"]),
-      ];
+      const both = records(["198.18.0.7", "2001:db8::7"]);
+      const alias = records(["ns.shop.example"]);
+      const one = records(["198.18.0.8"]);
       const steps: Partial<DnsChange>[] = [
         { add: both },
         { remove: both, add: alias },
@@ -67,7 +65,8 @@ describeInPrivateNetwork(DNS_LAB_PROGRAMS, "failover by DNS", () => {
   );
 
   test("two writers that remove each other's address leave one, and an impossible CNAME deletes nothing", async () => {
-    const [a, b] = [records(["198.18.0.7"]), records(["198.18.0.8"])];
+    const a = records(["198.18.0.7"]);
+    const b = records(["198.18.0.8"]);
     for (const step of [{ add: [...a, ...b] }, { keep: a, remove: b }, { keep: b, remove: a }])
       await call("shop.example", step);
     const refused = await call("shop.example", { remove: b, add: records(["ns.shop.example"]) });

@@ -17,7 +17,8 @@ hubs:
   - { id: us, region: us-east, hub_tier: regional, parent_hub: global }
   - { id: eu, region: eu-west, hub_tier: regional, parent_hub: global }
 `;
-const [NEAR, FAR] = ["127.0.0.2", "127.0.0.3"];
+const NEAR = "127.0.0.2";
+const FAR = "127.0.0.3";
 const EVENTUALLY = { timeout: 60_000, interval: 100 };
 
 describeWith(["dig"], "DNS", () => {
@@ -127,7 +128,8 @@ describeWith(["dig"], "DNS", () => {
 
   describeWith(["nginx"], "nginx", () => {
     test("follows a failover", async ({ annotate }) => {
-      const [front, back] = [await freePort(), await freePort()];
+      const front = await freePort();
+      const back = await freePort();
       const server = documented("load-balancers.md", "nginx", {
         checkout: "nginx",
         ":8000": `:${front}`,

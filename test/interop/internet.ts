@@ -11,7 +11,10 @@ export const INTERNET_PROGRAMS = ["ip", "nft", "knotd", "knsupdate", "unbound", 
 
 /** RFC 2544 reserves this network for tests. */
 const addressOf = (n: number): string => `198.18.0.${n}`;
-export const [LAPTOP, PEBBLE, KNOT, UNBOUND] = [100, addressOf(252), addressOf(253), addressOf(254)];
+export const LAPTOP = 100;
+export const PEBBLE = addressOf(252);
+export const KNOT = addressOf(253);
+export const UNBOUND = addressOf(254);
 const ZONE = "shop.example";
 const WITHIN_MS = 60_000;
 

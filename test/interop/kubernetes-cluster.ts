@@ -25,8 +25,10 @@ export interface KubernetesCluster {
 }
 
 export async function startKubernetes(sandbox: Sandbox): Promise<KubernetesCluster> {
-  const [etcd, peer] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
-  const [apiPort, relayPort] = [await freePort(), await freePort()];
+  const etcd = `http://127.0.0.1:${await freePort()}`;
+  const peer = `http://127.0.0.1:${await freePort()}`;
+  const apiPort = await freePort();
+  const relayPort = await freePort();
   const authority = await CertificateAuthority.create(sandbox.folder);
   await authority.issue("api");
   await authority.issue("certified-user");

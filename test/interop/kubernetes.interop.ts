@@ -24,7 +24,9 @@ hubs:
 const SERVICES = "/api/v1/namespaces/default/services";
 const SLICES = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices";
 const GATEWAY_GROUP = "gateway.networking.k8s.io";
-const [OLD_POD, NEW_POD, BALANCER] = ["10.244.1.1", "10.244.1.2", "10.244.9.9"];
+const OLD_POD = "10.244.1.1";
+const NEW_POD = "10.244.1.2";
+const BALANCER = "10.244.9.9";
 const CLUSTER_IP = "10.96.0.80";
 const EVENTUALLY = { timeout: 120_000, interval: 200 };
 const CONDITIONS = {

@@ -24,7 +24,8 @@ export class PrivateMachine {
     const holder = workspace.start("unshare", ["--net", "sh", "-c", "echo ready && exec sleep infinity"]);
     await vi.waitFor(() => expect(holder.output()).toContain("ready"), { timeout: 30_000 });
     const machine = new PrivateMachine(workspace, n, holder.pid);
-    const [link, router] = [machine.#link, `10.245.${n}.1`];
+    const link = machine.#link;
+    const router = `10.245.${n}.1`;
     await machine.#run("ip", "link", "add", link, "type", "veth", "peer", "name", "eth0", "netns", `${holder.pid}`);
     await machine.#run("ip", "address", "add", `${router}/24`, "dev", link);
     await machine.#run("ip", "link", "set", link, "up");

@@ -51,7 +51,9 @@ export class Programs {
 
   /** Call it after the faults have ended. The lock must change hands again, and every view must catch up. */
   async finish(withinMs: number): Promise<void> {
-    const [{ terms }, writes, end] = [this.counts, this.#acknowledged.length, performance.now() + withinMs];
+    const { terms } = this.counts;
+    const writes = this.#acknowledged.length;
+    const end = performance.now() + withinMs;
     const hasAll = (view: LiveView): boolean =>
       view.isCurrent && countIn(view) >= (this.#acknowledged[writes]?.count ?? Infinity);
     while (this.counts.terms === terms || !this.#views.every(hasAll)) {

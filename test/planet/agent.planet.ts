@@ -130,7 +130,9 @@ test("AGENT-2: when only the agent is killed, its cluster passes the check and t
 });
 
 test("CLIENT-1: a cluster with a short TTL stays in service while its agent's edge is silent", async () => {
-  const [service, wire, file] = [await Service.start(), await Wire.open(), join(directory, "silent-edge.yaml")];
+  const service = await Service.start();
+  const wire = await Wire.open();
+  const file = join(directory, "silent-edge.yaml");
   onTestFinished(() => wire.close());
   await wire.connectTo(us.url);
   // The TTL ends before the agent gives up on its socket, which takes 10 s.
@@ -151,7 +153,8 @@ test("CLIENT-1: a cluster with a short TTL stays in service while its agent's ed
 });
 
 test("an agent that is told to stop drains its cluster first: no request fails, or has to be sent twice", async () => {
-  const [staying, leaving] = [await Service.start(20), await Service.start(20)];
+  const staying = await Service.start(20);
+  const leaving = await Service.start(20);
   const { cluster: body } = staying.registration("stays", { services: [{ name: "leaves" }] });
   expect((await call(us, "/api/clusters", { method: "POST", role: "operator", body })).status).toBe(201);
   const agent = await AgentProcess.beside(leaving, "leaves");
@@ -246,7 +249,8 @@ test("a standby agent takes over when its replacement stops", async () => {
 });
 
 test("a standby agent takes over when its replacement crashes together with its service", async () => {
-  const [old, next] = [await Service.start(), await Service.start()];
+  const old = await Service.start();
+  const next = await Service.start();
   const first = await AgentProcess.beside(old, "outlived");
   const second = await AgentProcess.beside(next, "outlived");
   await first.says("replaced");
@@ -274,7 +278,8 @@ const shown = async (id: string): Promise<Cluster> =>
   (await call(us, `/api/clusters/${id}`, { role: "viewer" })).body as unknown as Cluster;
 
 test("an agent that is replaced while it drains leaves the cluster to its successor", async () => {
-  const [old, next] = [await Service.start(600_000), await Service.start()];
+  const old = await Service.start(600_000);
+  const next = await Service.start();
   const first = await AgentProcess.beside(old, "redeployed");
   // An open request keeps the first agent draining until the second one has registered.
   const open = new AbortController();
@@ -299,7 +304,8 @@ test("AGENT-2: the hub tells an agent that its cluster was removed, and the agen
 });
 
 test("a second agent does not end an operator's drain", async () => {
-  const [old, next] = [await Service.start(), await Service.start()];
+  const old = await Service.start();
+  const next = await Service.start();
   await AgentProcess.beside(old, "kept-out");
   await named("kept-out");
   expect((await call(us, "/api/clusters/kept-out/drain", { method: "POST", role: "operator" })).status).toBe(200);
@@ -345,7 +351,8 @@ test.each([
 ])(
   "REG-145: the agent of %s, paused %s, never reports the service as healthy that died meanwhile",
   async (id, when) => {
-    const [shown, behind] = [await Service.start(), await Service.start()];
+    const shown = await Service.start();
+    const behind = await Service.start();
     const file = join(directory, `${id}.yaml`);
     await writeFile(
       file,

@@ -184,7 +184,8 @@ test("a region that the federation removes is gone from the others and from rout
 });
 
 test("in a partition the majority keeps writing, the minority fails fast, and counters merge afterwards", async () => {
-  const [majority, minority] = [REGIONS.slice(0, 2), REGIONS.slice(2)];
+  const majority = REGIONS.slice(0, 2);
+  const minority = REGIONS.slice(2);
   await cutApart(planet, majority, minority);
   try {
     for (const edge of majority) {

@@ -112,7 +112,8 @@ test("without a quorum, the version can be stopped by hand", async () => {
 
 test("without a quorum, a broken version stops itself, and loses the visitors that have its cookie", async () => {
   await mpreg("canary start web --to 2.5.0");
-  let [visitor, cookie] = [0, ""];
+  let visitor = 0;
+  let cookie = "";
   const signIn = async (): Promise<boolean> => {
     const first = await visit(++visitor);
     cookie = first.cookie;

@@ -3,7 +3,8 @@ import { type ConnectOptions, connect } from "../../client/index.ts";
 
 export async function tour(options: ConnectOptions, id: string): Promise<object> {
   const mpreg = connect(options);
-  const [key, stop] = [`${id}/count`, new AbortController()];
+  const key = `${id}/count`;
+  const stop = new AbortController();
   await using _cluster = await mpreg.register({
     cluster_id: id,
     endpoints: [{ url: "tcp://127.0.0.1:9" }],

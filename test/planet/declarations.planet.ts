@@ -26,7 +26,9 @@ async function apply(region: Region, wanted: Declaration, prefix = ""): Promise<
 }
 
 test("SITE-6: a move of all clusters is applied if a new address passes its check, and refused if none does", async () => {
-  const [old, moved, mistyped] = [await Service.start(), await Service.start(), await Service.start()];
+  const old = await Service.start();
+  const moved = await Service.start();
+  const mistyped = await Service.start();
   const at = (url: string, body_contains = "in_flight"): Declaration =>
     declaration([
       service("web", [cluster("web-1", "eu-west", { endpoints: [{ url }] })], {
@@ -88,7 +90,8 @@ test("SITE-6: an apply is refused if working copies refuse the Host that visitor
   });
   onTestFinished(() => server.close().closeAllConnections());
   const copies = [cluster("strict-1", "eu-west", { endpoints: [{ url: await listen(server) }] })];
-  const [applied, refused] = [{ changed: true }, { detail: expect.stringContaining("refuses the host alien.test") }];
+  const applied = { changed: true };
+  const refused = { detail: expect.stringContaining("refuses the host alien.test") };
   for (const [hosts, host_header, path, expected] of [
     [["known.test", "alien.test"], "endpoint", "/any", applied],
     [["known.test", "alien.test"], "site", "/any", refused],

@@ -18,7 +18,8 @@ test("a new region joins, votes and writes while the running hubs still have the
     variables: (region) => (region === "us-east" ? deployed : {}),
   });
   onTestFinished(() => planet.stop());
-  const [us, eu] = [planet.region("us-east"), planet.region("eu-west")];
+  const us = planet.region("us-east");
+  const eu = planet.region("eu-west");
   const put = { method: "PUT", role: "operator", body: 1 } as const;
   await everyoneAlive(us, 3);
   await expect.poll(async () => (await call(us, "/api/state/before", put)).status, PATIENCE).toBeLessThan(300);

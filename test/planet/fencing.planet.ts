@@ -10,10 +10,12 @@ import { PATIENCE_MS } from "./questions.ts";
 const NODE = "{ id: hub, region: us-east, hub_tier: global, coordinates: { latitude: 39, longitude: -77 } }";
 
 test("fencing tokens rise after a disk's snapshot, which does not wait for a silent seed, and after each restore of one backup", async () => {
-  const [processes, port] = [await NodeProcesses.open(), await freePort()];
+  const processes = await NodeProcesses.open();
+  const port = await freePort();
   onTestFinished(() => processes.close());
   const file = await processes.file("node", NODE, port);
-  const [url, token] = [`http://127.0.0.1:${port}`, await processes.token("admin", file)];
+  const url = `http://127.0.0.1:${port}`;
+  const token = await processes.token("admin", file);
   const silentSeed = ["--seed", `127.0.0.1:${await freePort()}`];
   const headers = {
     authorization: `Bearer ${token}`,
@@ -36,7 +38,8 @@ test("fencing tokens rise after a disk's snapshot, which does not wait for a sil
     await node.ended;
     return result;
   };
-  const [disk, snapshot] = [join(processes.directory, "disk"), join(processes.directory, "snapshot")];
+  const disk = join(processes.directory, "disk");
+  const snapshot = join(processes.directory, "snapshot");
 
   await run();
   await cp(disk, snapshot, { recursive: true });

@@ -53,7 +53,8 @@ async function visit(region: string): Promise<void> {
 
 /** Returns the text of the message that follows the action. */
 async function messageAfter(action: () => unknown): Promise<string> {
-  const [start, count] = [Date.now(), receivers.received.length];
+  const start = Date.now();
+  const count = receivers.received.length;
   await action();
   await expect.poll(() => receivers.received.length, POLL).toBeGreaterThan(count);
   const { text = "", at = 0 } = receivers.received[count] ?? {};

@@ -4,7 +4,8 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { LocalPlanet, until } from "./local-planet.ts";
 import { named, PATIENCE_MS, type Route, served } from "./questions.ts";
 
-const [LEAN, FULL] = ["us-9", "us-1"];
+const LEAN = "us-9";
+const FULL = "us-1";
 const PLACES = { dublin: { latitude: 53.35, longitude: -6.26 }, ashburn: { latitude: 39.04, longitude: -77.49 } };
 const PATIENTLY = { timeout: PATIENCE_MS, interval: 200 };
 

@@ -12,7 +12,8 @@ const NOTHING_LISTENS = "http://127.0.0.1:1";
 const REFUSED = { code: 1, stdout: "", stderr: expect.stringContaining("nothing was changed") };
 const servers: Server[] = [];
 let planet: LocalPlanet;
-let [first, second] = ["", ""];
+let first = "";
+let second = "";
 
 /** Its check passes at /health and at /prod/up. */
 async function application(): Promise<string> {

@@ -10,7 +10,8 @@ const GLOBAL = "global-hub-001";
 const REGIONAL = "regional-hub-us-east";
 const LOCALS = ["local-hub-001", "local-hub-002", "local-hub-003"] as const;
 /** Hosts for mistakes. They wait for their ten seconds while the other tests run. */
-const [ALONE, SURPLUS] = ["alone", "surplus"];
+const ALONE = "alone";
+const SURPLUS = "surplus";
 
 const NODE_FILE = `node:
   id: "${GLOBAL}"

@@ -23,7 +23,8 @@ function listPackages(root: string): string[] {
 test("decisions and keys pass between the previous release and this build, and outlast an update and a rollback", async (context) => {
   const isMissing = spawnSync("git", ["cat-file", "-e", PREVIOUS_RELEASE], { cwd: import.meta.dirname }).status !== 0;
   context.skip(isMissing, "the clone lacks this commit");
-  const [released, processes] = [checkOut(PREVIOUS_RELEASE), await NodeProcesses.open()];
+  const released = checkOut(PREVIOUS_RELEASE);
+  const processes = await NodeProcesses.open();
   context.onTestFinished(async () => {
     await processes.close();
     rmSync(released, { recursive: true, maxRetries: 5 });

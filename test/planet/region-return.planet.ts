@@ -42,10 +42,8 @@ const ownedIn = (id: string, hubs: readonly string[]): Promise<Seen> =>
   });
 
 test("clusters are assigned to their region while it is down, and return to it", async () => {
-  const [american, european] = [
-    ["global-hub", "regional-us", "local-nyc"],
-    ["regional-eu", "local-lon"],
-  ];
+  const american = ["global-hub", "regional-us", "local-nyc"];
+  const european = ["regional-eu", "local-lon"];
   await register("before");
   expect((await ownedIn("before", european)).region).toBe("eu-west");
   await eu.stop();

@@ -27,7 +27,8 @@ import {
 } from "./single-active-lab.ts";
 import { ask } from "./tunnel-lab.ts";
 
-const [DUBLIN, ASHBURN] = ["orders-dublin", "orders-ashburn"] as const;
+const DUBLIN = "orders-dublin";
+const ASHBURN = "orders-ashburn";
 const EVERY_MS = 200;
 const PATIENTLY = { timeout: PATIENCE_MS, interval: 200 };
 

@@ -278,7 +278,8 @@ test("a long poll ends at the cluster when the visitor's connection is reset", a
 
 test.each([undefined, "", "order"])("a server gets a query's apostrophes, with the body %j", async (text) => {
   respond = digestOfBody;
-  const [path, body] = ["/items?$filter=name%20eq%20'a'", Buffer.from(text ?? "")];
+  const path = "/items?$filter=name%20eq%20'a'";
+  const body = Buffer.from(text ?? "");
   const answer = await ask("plain", text === undefined ? { path } : { path, method: "POST", body });
   expect([received.url, received.headers, String(answer.body)]).toMatchObject([path, SECRET, sha(body)]);
 });

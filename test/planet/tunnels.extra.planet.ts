@@ -113,7 +113,8 @@ beforeAll(async () => {
   }));
   const sites = SERVICES.map((service) => ({ hosts: [`${service}.localhost`], service }));
   const cluster = { id: "web-1", place: "Ashburn", tunnel: true, endpoints: [web.url], check: "/small" };
-  const [sitesFile, clusterFile] = [join(planet.stateDir, "sites.yaml"), join(planet.stateDir, "cluster.yaml")];
+  const sitesFile = join(planet.stateDir, "sites.yaml");
+  const clusterFile = join(planet.stateDir, "cluster.yaml");
   await writeFile(sitesFile, JSON.stringify({ sites, services }));
   await writeFile(clusterFile, JSON.stringify({ cluster, services: [{ name: "web" }] }));
   agent = planet.background("agent", "--config", clusterFile);
@@ -238,7 +239,8 @@ async function bothEnds(service: string): Promise<[visitor: WebSocket, applicati
 async function expectBackPressure(sender: WebSocket, reader: WebSocket): Promise<void> {
   // 256 MiB. A message crosses six connections, and Linux may buffer 36 MiB for each.
   let count = 4_096;
-  let [sent, read] = [0, 0];
+  let sent = 0;
+  let read = 0;
   const send = (): void => sender.send(CHUNK, () => ++sent < count && send());
   reader.on("message", () => read++).pause();
   send();

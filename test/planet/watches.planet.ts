@@ -6,7 +6,9 @@ import { cutApart, write } from "./consensus-questions.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
 import { PATIENCE_MS } from "./questions.ts";
 
-const [FAR, NEAR, OTHER] = ["ap-southeast", "us-east", "eu-west"] as const;
+const FAR = "ap-southeast";
+const NEAR = "us-east";
+const OTHER = "eu-west";
 const ended = new AbortController();
 const { signal } = ended;
 let planet: LocalPlanet;

@@ -4,7 +4,8 @@ import { realHubs } from "./hub-kind.ts";
 import { flatGroup } from "./topology.ts";
 import { World } from "./world.ts";
 
-const [CLUSTERS, HUNG] = [100, 60];
+const CLUSTERS = 100;
+const HUNG = 60;
 
 test.each([
   ["economy", 10_000, 30_000],
@@ -15,7 +16,9 @@ test.each([
     const world = new World({ seed: 1, topology: flatGroup(1, profile), kind: realHubs });
     const [hub] = world.hubs;
     if (!hub) throw new Error("a hub");
-    let [hangs, running, most] = [false, 0, 0];
+    let hangs = false;
+    let running = 0;
+    let most = 0;
     world.answerCheck = (_, { clusterId, timeoutMs }) => {
       const isHung = hangs && Number(clusterId.slice(1)) < HUNG;
       const after = isHung ? timeoutMs : 20;

@@ -95,7 +95,8 @@ export class Histories {
   }
 
   run(plan: FaultPlan, spanMs: DurationMs): void {
-    const [world, { workload }] = [this.#world, this];
+    const world = this.#world;
+    const { workload } = this;
     for (const subject of workload.subjects.filter(({ isEarly }) => isEarly))
       this.#send(subject, workload.first(subject));
     world.run(1_000);
@@ -222,7 +223,8 @@ export class Histories {
 
   /** Waits until all answers are right, or until the hubs have had all the time that they may need. */
   #settle(): void {
-    const [world, { workload }] = [this.#world, this];
+    const world = this.#world;
+    const { workload } = this;
     const deadline = world.clock.now + this.#boundMs;
     while (membersDiffer(world) !== null && world.clock.now < deadline) world.run(500);
     for (let waitMs = SPREAD_MS; ; waitMs *= 2) {

@@ -10,7 +10,9 @@ import type { SimHub } from "./sim-hub.ts";
 import { federation } from "./topology.ts";
 import { World } from "./world.ts";
 
-const [HOME, ABROAD, LOCALS] = ["us-east", "eu-west", 16];
+const HOME = "us-east";
+const ABROAD = "eu-west";
+const LOCALS = 16;
 const world = new World({ seed: 1, topology: federation(3 + 2 * LOCALS, "economy", 2), kind: realHubs });
 const hubsOf = (region: string): SimHub[] => world.hubs.filter(({ identity }) => identity.region === region);
 const lean = hubsOf(HOME).slice(2 - LOCALS);

@@ -91,7 +91,9 @@ for (const regions of [3, 5])
       (_, limitMs, lose) => {
         for (const seed of SEEDS) {
           const scene = new Scene(seed, regions);
-          const [{ world }, { leader }, asked] = [scene, scene.led, scene.follower(seed)];
+          const { world } = scene;
+          const { leader } = scene.led;
+          const asked = scene.follower(seed);
           if (isBusy) {
             // One follower misses the last entry, so it cannot win every vote.
             const behind = scene.follower(world.random("behind").below(regions));
@@ -117,7 +119,9 @@ test("RAFT-87: after all hubs restart together, a request starts the election", 
 test("RAFT-86: a follower that loses its network or pauses cannot depose the leader", () => {
   for (const seed of SEEDS) {
     const scene = new Scene(seed);
-    const [{ world }, { term }, hub] = [scene, scene.led, scene.follower(seed)];
+    const { world } = scene;
+    const { term } = scene.led;
+    const hub = scene.follower(seed);
     isolate(world, hub);
     world.ask(hub, WRITE, () => undefined);
     world.run(3_000);

@@ -42,7 +42,8 @@ export class Snapshots {
   }
 
   *#script(spanMs: DurationMs): Script {
-    const [world, commands] = [this.#world, this.#commands];
+    const world = this.#world;
+    const commands = this.#commands;
     yield* this.#restart(world.hubs);
     const clusters = CLUSTERS.map((id) => cluster(id, world.hubs[0]?.identity.region ?? ""));
     const file = declaration([
@@ -63,7 +64,9 @@ export class Snapshots {
 
   /** All nodes get a signal, and only a quorum of the global group's voters returns at first. */
   *#stopAndReboot(): Script {
-    const [{ hubs }, commands, random] = [this.#world, this.#commands, this.#random];
+    const { hubs } = this.#world;
+    const commands = this.#commands;
+    const random = this.#random;
     const members = hubs.filter(({ identity }) => identity.tier !== "local");
     const status = yield* this.#insist("a status", () => commands.ask({ kind: "consensus-status" }, members[0]));
     const { voters = [], required_votes: needed = 0 } = status.groups[GLOBAL_GROUP] ?? {};
@@ -82,7 +85,8 @@ export class Snapshots {
 
   /** The snapshot is taken while the other nodes are shut down. It starts beside the later log, and then alone. */
   *#rollBackSoleVoter(): Script {
-    const [world, commands] = [this.#world, this.#commands];
+    const world = this.#world;
+    const commands = this.#commands;
     const victim = this.#random.pick(world.hubs.filter(({ identity }) => identity.tier !== "local")) as SimHub;
     const others = world.hubs.filter((hub) => hub !== victim);
     for (const hub of others) {
@@ -108,7 +112,8 @@ export class Snapshots {
   }
 
   *#restore(backup: Backup, saved: number): Script {
-    const [world, commands] = [this.#world, this.#commands];
+    const world = this.#world;
+    const commands = this.#commands;
     yield* this.#restart(world.hubs, (hub) => hub.storage.lose());
     const revision = revisionAfterRestore(saved, world.clock.now);
     yield* this.#insist("a restore", () => commands.ask({ kind: "state-advance", group: GLOBAL_GROUP, revision }));
@@ -117,7 +122,9 @@ export class Snapshots {
   }
 
   *#rollBack(): Script {
-    const [{ hubs, marks }, commands, random] = [this.#world, this.#commands, this.#random];
+    const { hubs, marks } = this.#world;
+    const commands = this.#commands;
+    const random = this.#random;
     const victim = random.pick(hubs) as SimHub;
     const victims = random.below(3) === 0 ? hubs : [victim];
     const key = `gone/${++this.#keys}`;

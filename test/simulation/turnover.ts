@@ -52,7 +52,8 @@ export class Turnover {
 
   /** Other faults strike only in the middle third, because a failing hub makes the tombstones wait again. */
   run(plan: FaultPlan, spanMs: DurationMs): void {
-    const [world, random] = [this.#world, this.#random];
+    const world = this.#world;
+    const random = this.#random;
     this.deploy(10 * BURST_EVERY_MS);
     const region = random.pick(world.hubs)?.identity.region;
     const away = world.hubs.filter(({ identity }) => identity.region === region);
@@ -72,7 +73,8 @@ export class Turnover {
 
   /** Registers, drains and removes instances at all running hubs. */
   deploy(spanMs: DurationMs): void {
-    const [world, random] = [this.#world, this.#random];
+    const world = this.#world;
+    const random = this.#random;
     for (let passed = 0; passed < spanMs; passed += BURST_EVERY_MS) {
       const running = world.hubs.filter(({ alive }) => alive);
       const live = [...this.#instances].filter(([, { state }]) => state !== "unsure");
@@ -85,7 +87,8 @@ export class Turnover {
         if (hub) this.#send(hub, clusterId, instance, { kind, clusterId, withoutOwner: true });
       }
       for (let count = 0; count < IDS_PER_BURST; count++) {
-        const [hub, clusterId] = [random.pick(running), `job-${++this.#ids}`];
+        const hub = random.pick(running);
+        const clusterId = `job-${++this.#ids}`;
         if (!hub) break;
         const cluster = {
           clusterId,
@@ -137,7 +140,8 @@ export class Turnover {
     list();
     this.#world.run(100);
     return [...new Set([...shown.keys(), ...this.#instances.keys()])].flatMap((id) => {
-      const [is, should] = [shown.get(id) ?? "removed", this.#instances.get(id)?.state ?? "removed"];
+      const is = shown.get(id) ?? "removed";
+      const should = this.#instances.get(id)?.state ?? "removed";
       return is === should || should === "unsure" ? [] : `${id} was ${should}, and is ${is} at ${hub.id}`;
     });
   }

@@ -374,20 +374,24 @@ export class World<M extends Machine = Machine> implements Surroundings {
       case "recall-agent":
         return this.recallAgent(hub, effect.clusterId);
       case "check-outside": {
-        const [{ run }, { url, at }, { after, results }] = [hub, effect.check, this.answerOutside(hub, effect.check)];
+        const { run } = hub;
+        const { url, at } = effect.check;
+        const { after, results } = this.answerOutside(hub, effect.check);
         this.clock.after(after, () =>
           this.deliver(hub, run, { kind: "checked-outside", url, token: at?.token, results }),
         );
         return;
       }
       case "call-dns": {
-        const [{ run }, { call }] = [hub, effect];
+        const { run } = hub;
+        const { call } = effect;
         return this.answerDns(hub, call, (outcome) =>
           this.deliver(hub, run, { kind: "called-dns", id: call.id, outcome }),
         );
       }
       case "post": {
-        const [{ run }, { after, outcome }] = [hub, this.answerPost(effect.post)];
+        const { run } = hub;
+        const { after, outcome } = this.answerPost(effect.post);
         this.clock.after(after, () => this.deliver(hub, run, { kind: "posted", id: effect.post.id, outcome }));
         return;
       }

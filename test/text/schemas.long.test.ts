@@ -124,7 +124,8 @@ test.each([...new Set(namesOf(textFieldsOf(declarationSchema)))])(
   "CONFIG-56: %s is the same through a file, a variable and the API, and survives an export",
   async (name) => {
     const { sample, path } = sampleFor(name);
-    const [valid, field] = [String(valueAt(sample, path)), fieldIn(schemaAt(declarationSchema, path))];
+    const valid = String(valueAt(sample, path));
+    const field = fieldIn(schemaAt(declarationSchema, path));
     // Other fields may refer to the value.
     const json = (text: string): string =>
       JSON.stringify(sample).replaceAll(JSON.stringify(valid), () => JSON.stringify(text));

@@ -48,7 +48,8 @@ test("the lock of a cancelled request passes to another, which keeps it", async 
 });
 
 test("LOAD-3: a request that gets no turn in time is refused, and its work never runs", async () => {
-  const [first, second] = [begin(), begin()];
+  const first = begin();
+  const second = begin();
   await vi.advanceTimersByTimeAsync(MAX_WAIT_MS + 1_000);
   expect(await second.done).toMatchObject({ problem: { status: 503, code: "overloaded" } });
   first.end();

@@ -70,7 +70,8 @@ function Signed() {
 
 /** Replaces the address, so that the view stays when the federation's services change. */
 function Entrance() {
-  const [declared, offered] = [useDeclared(), useOffered()];
+  const declared = useDeclared();
+  const offered = useOffered();
   const path = firstView(declared.data, offered.data) ?? ((declared.problem ?? offered.problem) && "map");
   useEffect(() => {
     const { view, query } = place.peek();

@@ -149,7 +149,8 @@ test.each<[string, number, "relay" | "edge", Call]>([
     ],
   ),
 ])("ROUTE-102: %s gets %i from the %s, and the same from the edge alone", async (_, status, by, call) => {
-  const [relayed, alone] = [await observe(call, true), await observe(call, false)];
+  const relayed = await observe(call, true);
+  const alone = await observe(call, false);
   expect({ status: relayed.seen.status, by: relayed.isRelayed ? "relay" : "edge" }).toEqual({ status, by });
   expect(relayed.seen).toEqual(alone.seen);
 });

@@ -96,7 +96,8 @@ test.each<[Record<string, string>, number, boolean]>([
 
 test("a file's permission to be cached ends with its lifetime or its header, and covers no other URL", async () => {
   const world = new World();
-  const [get, allows] = [fileOf(world), { "cache-control": "max-age=10" }];
+  const get = fileOf(world);
+  const allows = { "cache-control": "max-age=10" };
   await get(allows);
   expect(await fileOf(world)(allows)).toBe(false);
   await world.pass(6_000);

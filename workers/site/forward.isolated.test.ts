@@ -402,7 +402,8 @@ describe("affinity", () => {
     const services = ["web", "api"].map((name) => ({ name, affinity: "cookie" as const }));
     world.region.apply([{ hosts: ["www.shop.example"], service: "web", paths }], services);
     world.put("c", {}, "api");
-    const [web, api] = [cookieOf(await world.visit()), cookieOf(await world.visit("/api"))];
+    const web = cookieOf(await world.visit());
+    const api = cookieOf(await world.visit("/api"));
     expect(web.split("=")[0]).not.toBe(api.split("=")[0]);
     expect(cookieOf(await world.visit("/api", { cookie: `${web}; ${api}` }))).toBe("");
     expect(world.received.request.headers.has("cookie")).toBe(false);

@@ -26,7 +26,8 @@ test("ROUTE-99: an isolate that began with an older stored copy takes the cluste
     });
     return fromStoredSlice(toStoredSlice(completed(answer, null)));
   };
-  const [older, newer] = [restoredWith("https://old.example"), restoredWith("https://new.example")];
+  const older = restoredWith("https://old.example");
+  const newer = restoredWith("https://new.example");
   const held = completed(newer, older).sections.map(({ items = "" }) => atob(items));
   expect(held.join()).toContain("new.example");
   expect(held.join()).not.toContain("old.example");

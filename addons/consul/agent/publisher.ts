@@ -184,7 +184,8 @@ export class Publisher {
     const { registration: cluster, heartbeat } = this.#published;
     if (await isSuperseded(this.#socketToken, this.#context.token)) this.#disconnect();
     if (this.#socket?.closing !== null) this.#socket = await this.#connect(cluster);
-    const [sentAt, registration] = [steadyNow(), identityOf(this.#instance)];
+    const sentAt = steadyNow();
+    const registration = identityOf(this.#instance);
     const answer = await this.#socket?.ask("heartbeat", { ...heartbeat, registration }).catch(() => null);
     if (answer?.status === 200) return this.#spare.confirmed(sentAt, answer);
     // The cluster has moved, was removed or was replaced, or no WebSocket gets through.

@@ -102,7 +102,9 @@ test("after an outage, a session is kept if its lease has survived, and else rep
 });
 
 test("a session with a TTL and a destroyed one are left alone, and a stopping agent names the others", async () => {
-  const [withTtl, destroyed, held] = [await keptSession("10s"), await keptSession(), await keptSession()];
+  const withTtl = await keptSession("10s");
+  const destroyed = await keptSession();
+  const held = await keptSession();
   destroyed.keeper.forget("s");
   for (const { keeper } of [withTtl, destroyed, held]) keeper.close();
   expect([withTtl.lines, destroyed.lines, held.lines]).toEqual([[], [], [expect.stringContaining("is stopping")]]);

@@ -9,7 +9,8 @@ afterEach(() => void vi.useRealTimers());
 const LARGE = "x".repeat(600_000);
 
 test("a second large read waits for the first and is repeated, and a small one does not wait", async () => {
-  const [first, second] = [new LargeReads(), new LargeReads()];
+  const first = new LargeReads();
+  const second = new LargeReads();
   const text = vi.fn(async () => LARGE);
   await first.read(text);
   const waiting = second.read(text);

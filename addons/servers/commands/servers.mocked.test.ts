@@ -39,7 +39,8 @@ vi.mock("../../../infra/cli/output.ts");
 vi.mock("../../../infra/cli/commands/catalog/regions.ts");
 
 async function inFolderOf(typed: string): Promise<void> {
-  const [before, folder] = [process.cwd(), await mkdtemp(join(tmpdir(), "mpreg-servers-"))];
+  const before = process.cwd();
+  const folder = await mkdtemp(join(tmpdir(), "mpreg-servers-"));
   process.chdir(folder);
   onTestFinished(async () => {
     process.chdir(before);

@@ -140,7 +140,8 @@ function logReady(node: NodeFile, log: NodeLog): void {
 }
 
 function stopSignals(log: TopicLog): { readonly stop: AbortSignal; readonly kill: AbortSignal } {
-  const [stop, kill] = [new AbortController(), new AbortController()];
+  const stop = new AbortController();
+  const kill = new AbortController();
   onStopSignal(
     (signal) => {
       log("info", "leaving; a second signal stops it at once");

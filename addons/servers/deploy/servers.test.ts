@@ -21,11 +21,9 @@ function nodeOf(text: string): NodeFile {
   return parsed.value;
 }
 
-const [london, paris, oslo] = [
-  server("london", "192.0.2.1"),
-  server("paris", "192.0.2.10"),
-  server("oslo", "2001:db8::1"),
-];
+const london = server("london", "192.0.2.1");
+const paris = server("paris", "192.0.2.10");
+const oslo = server("oslo", "2001:db8::1");
 const roster: Roster = { secrets: ["1".repeat(64)], first: "london", ports: [3_000], servers: [london, paris] };
 const sitesOf = (...servers: Server[]): string => firstSitesText(["shop.example"], "/", { ...roster, servers });
 
@@ -83,7 +81,8 @@ test("a running server refuses a file that lacks the port of a running applicati
   const application = createServer();
   const port = await listen(application, 0);
   const offering = (...ports: number[]): NodeFile => nodeOf(joinText({ ...roster, ports }, london));
-  const [one, both] = [offering(3_000), offering(3_000, port)];
+  const one = offering(3_000);
+  const both = offering(3_000, port);
   expect(await droppedPortFindings(one, both)).toMatchObject([{ level: "error" }]);
   expect(await droppedPortFindings(both, both)).toEqual([]);
   await once(application.close(), "close");

@@ -93,7 +93,8 @@ export async function installService(
   if (checksFiles) await refuseUnreachableFiles(text, userMayRead);
   await writeWhole(INSTALLED_FILE, text);
   await run("chown", USER, INSTALLED_FILE);
-  const [tried, home] = [homeOf(stateDir, hubId), homeOf(SERVICE_STATE, hubId)];
+  const tried = homeOf(stateDir, hubId);
+  const home = homeOf(SERVICE_STATE, hubId);
   if (existsSync(tried) && !existsSync(home)) {
     await mkdir(dirname(home), { recursive: true, mode: 0o700 });
     // A copy could later start with outdated votes.

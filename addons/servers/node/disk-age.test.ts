@@ -11,7 +11,8 @@ import { diskSince } from "./disk-age.ts";
 
 const MIGRATIONS = join(import.meta.dirname, "../../../durable-objects/storage/migrations");
 /** The clock of the machine is far behind these times. */
-const [WRITTEN, MUCH_LATER] = [Date.UTC(2100), Date.UTC(2200)];
+const WRITTEN = Date.UTC(2100);
+const MUCH_LATER = Date.UTC(2200);
 const WRITE = { kind: "commands", commands: [] } as const;
 
 let storage: HubStorage;
@@ -78,7 +79,8 @@ test("FENCE-7: a boot with a clock behind the log holds it across restarts, unti
 });
 
 test("FENCE-7: files that are copied back without a boot hold the log too", async () => {
-  const [folder, copy] = [join(storage.home, "storage"), join(storage.home, "copy")];
+  const folder = join(storage.home, "storage");
+  const copy = join(storage.home, "copy");
   const { ctimeMs } = await stat(folder);
   await cp(folder, copy, { recursive: true, preserveTimestamps: true });
   await rm(folder, { recursive: true });

@@ -40,7 +40,8 @@ export async function diskSince(
   boot: Boot,
   warn: (line: string) => void,
 ): Promise<Millis> {
-  const [folder, file] = [join(storage.home, "storage"), join(storage.home, "last-start.json")];
+  const folder = join(storage.home, "storage");
+  const file = join(storage.home, "last-start.json");
   // Otherwise the runtime would make this directory, which would look like a copy at the next start.
   await mkdir(join(folder, storage.key)).catch(() => undefined);
   const { ctimeMs } = await stat(folder);

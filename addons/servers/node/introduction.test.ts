@@ -26,7 +26,8 @@ async function introducing(
   tier: "global" | "regional",
   uptimeMs = 0,
 ): Promise<{ logged: string[]; introduced: unknown[] }> {
-  const [logged, introduced]: [string[], unknown[]] = [[], []];
+  const logged: string[] = [];
+  const introduced: unknown[] = [];
   const url = await serve(async (request, response) => {
     if (request.method === "POST") introduced.push(await json(request));
     response.end(JSON.stringify({ uptime_ms: uptimeMs }));

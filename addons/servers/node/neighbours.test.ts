@@ -33,7 +33,8 @@ test("a node sees the others that run, and not itself", async () => {
 
 test("a hub counts as running only if its pid has not been reused", async () => {
   const started = (name: string) => spawn(process.execPath, ["-e", "console.log(); process.stdin.resume()", name]);
-  const [node, other] = [started("start-node"), started("something-else")];
+  const node = started("start-node");
+  const other = started("something-else");
   try {
     // At the event "spawn", Linux may not show the command line yet.
     await Promise.all([once(node.stdout, "data"), once(other.stdout, "data")]);

@@ -19,7 +19,8 @@ async function twoNodes() {
   const node = { hub: { address: `https://${address}` }, listenHost: address } as NodeFile;
   const open = (serverKey: string): Promise<NodeMesh> =>
     NodeMesh.open({ node, home, port, serverKey, applicationPorts: [], secrets: ["old"], log: vi.fn() });
-  const [mesh, removed] = [await open("own"), await open("removed")];
+  const mesh = await open("own");
+  const removed = await open("removed");
   spare.close();
   await mesh.listen({ isSettled: async () => true });
   onTestFinished(async () => void (await mesh.stop(0)));

@@ -306,7 +306,8 @@ async function runOnce(
   run.keyPair = certificates.keyPair;
   const runtime = await startRuntime(options, certificates);
   run.url = runtime.url;
-  const [ended, renewing] = [new AbortController(), new AbortController()];
+  const ended = new AbortController();
+  const renewing = new AbortController();
   const signal = AbortSignal.any([stop, ended.signal, renewing.signal]);
   void runtime.ended.then(() => ended.abort());
   kill.addEventListener("abort", () => void runtime.kill(), { signal: ended.signal });

@@ -39,7 +39,8 @@ function tunnelTo(own: string, scheme = "http", logged: string[] = []): Multiple
 
 test("no part of a request makes the agent connect to another address than its endpoint", async () => {
   const asked: string[] = [];
-  const [own, other] = [await serverWith(asked, "own"), await serverWith(asked, "other")];
+  const own = await serverWith(asked, "own");
+  const other = await serverWith(asked, "other");
   const object = tunnelTo(own);
   for (const kind of ["bodiless", "websocket"] as const) {
     const outcome = (change: Partial<RequestHead>) =>
@@ -69,7 +70,8 @@ test("an endpoint's certificate is checked against the service's name and author
   onTestFinished(() => server.close().closeAllConnections());
   const logged: string[] = [];
   const object = tunnelTo(`127.0.0.1:${(server.address() as AddressInfo).port}`, "https", logged);
-  const [servername, ca] = ["shop.example", readFileSync(authority.file, "utf8")];
+  const servername = "shop.example";
+  const ca = readFileSync(authority.file, "utf8");
   for (const kind of ["bodiless", "websocket", "probe"] as const) {
     expect((await object.open({ ...GET, kind, servername, ca }).head()).status).toBeLessThan(300);
     for (const part of [{ servername }, { ca }])

@@ -73,7 +73,8 @@ test("interleaved streams deliver their bytes unchanged, and give all memory bac
 
 test("a stream that nobody reads takes one window, and the next stream is not delayed", async () => {
   const pair = new Pair();
-  const [[stalled], [near, far]] = [await pair.open(), await pair.open()];
+  const [stalled] = await pair.open();
+  const [near, far] = await pair.open();
   stalled.write(new Uint8Array(10 * FIRST_WINDOW));
   near.write(filled(5 * FIRST_WINDOW, 1));
   void near.end();
@@ -113,7 +114,8 @@ test("small requests of one turn share a message, and arrive whole", async () =>
 
 test("a reset and a lost connection fail readers and writers with their reason", async () => {
   const pair = new Pair();
-  const [[refused, refusing], [lost]] = [await pair.open(), await pair.open()];
+  const [refused, refusing] = await pair.open();
+  const [lost] = await pair.open();
   refusing.reset("refused");
   await expect(refused.head()).rejects.toMatchObject({ fault: "refused" });
   lost.write(new Uint8Array(2 * FIRST_WINDOW));

@@ -67,7 +67,8 @@ export const cloudflare: Provider = {
       id: each.attributes?.id,
       ...fields(each, keep.some(isProxied) ? isProxied(each) : proxied),
     }));
-    const [surplus, posts] = [new Set(remove), [] as object[]];
+    const surplus = new Set(remove);
+    const posts = [] as object[];
     for (const record of add) {
       const isAlike = ({ type }: DnsRecord): boolean => type === record.type;
       const replaced = [...surplus].find(isAlike);

@@ -138,7 +138,8 @@ function addressOf({ settings: { server = "" } }: ProviderCall): URL {
 }
 
 function open(call: ProviderCall): Socket {
-  const [{ reach, env, connect }, url] = [call, addressOf(call)];
+  const { reach, env, connect } = call;
+  const url = addressOf(call);
   // A primary server is often private. Other ports may belong to other programs, so the rule for endpoints applies.
   if (url.port === "" || url.port === "53") return connect(`${url.hostname}:53`);
   if (!reach.mayBePrivate && !isPublicHost(url.hostname)) throw new ProviderError(`${PRIVATE_ADDRESS} or port 53`);

@@ -142,7 +142,8 @@ export class Decisions {
   #handDown(source: Consensus, groups: readonly Consensus[], now: Millis): boolean {
     const target = groups.find((group) => group !== source);
     if (!target?.raft.leadership?.settled) return false;
-    const [wanted, present] = [this.#decidedIn(source), this.#decidedIn(target)];
+    const wanted = this.#decidedIn(source);
+    const present = this.#decidedIn(target);
     const standing = [target.raft.state.term, wanted, present, this.isRejectedByPeer];
     if (standing.every((part, i) => part === this.#compared[i])) return false;
     this.#compared = standing;

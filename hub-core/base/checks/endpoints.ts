@@ -45,7 +45,8 @@ export interface Ejection {
 
 export function ejectionOf({ services }: Checked, names: readonly string[], maxBytes: number): EndpointFault | null {
   if (names.length === 0) return null;
-  const [reason, ejected] = [REASONS.ejection + names.join(", "), positionsOf(services, names)];
+  const reason = REASONS.ejection + names.join(", ");
+  const ejected = positionsOf(services, names);
   const fits = cutToBytes(reason, maxBytes) === reason;
   return { reason: fits ? reason : BY_POSITION + ejected, cause: "ejection", ejected };
 }
@@ -103,7 +104,8 @@ export function healthyPart(record: Checked, service: string): number {
   if (record.failingEndpoints.length === 0) return 1;
   const hasHttp = record.endpoints.some(({ url }) => isHttp(url));
   const counted = ({ url }: { readonly url: string }): boolean => isHttp(url) === hasHttp;
-  const [usable, all] = [usableEndpoints(record, service).filter(counted), record.endpoints.filter(counted)];
+  const usable = usableEndpoints(record, service).filter(counted);
+  const all = record.endpoints.filter(counted);
   const weightOf = (endpoints: typeof all): number => endpoints.reduce((sum, { weight }) => sum + weight, 0);
   return weightOf(usable) > 0 ? weightOf(usable) / weightOf(all) : usable.length / Math.max(1, all.length);
 }

@@ -31,7 +31,8 @@ const elliptic = z.discriminatedUnion("crv", [onCurve("P-256"), onCurve("P-384")
 
 function onCurve<Curve extends keyof typeof CURVES>(crv: Curve) {
   const { alg, length } = CURVES[crv];
-  const [x, y] = [base64url.length(length), base64url.length(length)];
+  const x = base64url.length(length);
+  const y = base64url.length(length);
   return z.object({ ...common, kty: z.literal("EC"), crv: z.literal(crv), alg: z.literal(alg).optional(), x, y });
 }
 

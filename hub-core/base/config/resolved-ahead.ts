@@ -17,7 +17,8 @@ const PLAIN_KEY = /^[\w+/=-]{32,256}$/;
 export function completed({ federation, variables, keyVariable }: ResolvedAhead, env: Environment): Federation | null {
   if (Object.entries(variables).some(([name, value]) => (env[name] ?? null) !== value)) return null;
   if (keyVariable === null) return federation;
-  const [{ settings }, secretKey = ""] = [federation, env[keyVariable]];
+  const { settings } = federation;
+  const secretKey = env[keyVariable] ?? "";
   if (!PLAIN_KEY.test(secretKey)) return null;
   return { ...federation, settings: { ...settings, security: { ...settings.security, secretKey } } };
 }

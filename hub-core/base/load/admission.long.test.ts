@@ -15,7 +15,8 @@ const CAPACITY = 1_000;
 /** Offers work to a server that does one piece in each millisecond. Returns what became of each source's work. */
 function serve(sources: readonly Source[], forMs = 5_000, { pauseMs = 0, harmlessQueue = 0 } = {}) {
   const results = sources.map(() => ({ waits: [] as number[], refusedAt: [] as number[], expiredAt: [] as number[] }));
-  let [now, room] = [0, 0];
+  let now = 0;
+  let room = 0;
   const admission = new Admission<Ticket & { source: number }>({
     intervalMs: (waiting) => (waiting < harmlessQueue ? CATCHES_UP_MS : STANDING_MS),
     hasRoom: () => room > 0,
@@ -142,7 +143,8 @@ test("LOAD-4: all work is started, refused or cancelled exactly once, never afte
   const random = new Random(52);
   const ended = new Map<Ticket, number>();
   const end = (work: Ticket) => void ended.set(work, (ended.get(work) ?? 0) + 1);
-  let [now, room] = [0, 0];
+  let now = 0;
+  let room = 0;
   const start = (work: Ticket) => {
     expect(now).toBeLessThan(work.deadline);
     room -= 1;

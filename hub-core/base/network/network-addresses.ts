@@ -29,7 +29,8 @@ export function addressesByBinding(env: object): [binding: string, addresses: st
 
 /** Whether two addresses of networks have a host in common. The second may also be the host of a URL. */
 export function overlap(a: string, b: string): boolean {
-  const [first, second] = [rangeOf(a), rangeOf(b)];
+  const first = rangeOf(a);
+  const second = rangeOf(b);
   if (first === null || second === null) return includesName(a, b) || includesName(b, a);
   return first[0].kind() === second[0].kind() && first[0].match(second[0], Math.min(first[1], second[1]));
 }

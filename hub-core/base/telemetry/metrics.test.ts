@@ -36,7 +36,8 @@ test("past the limit of series new ones are folded away, and that is counted", (
 });
 
 test("take() returns each increment once, and counting continues", () => {
-  const [isolate, hub] = [new Metrics(), new Metrics()];
+  const isolate = new Metrics();
+  const hub = new Metrics();
   const failed = isolate.counter("membership_failures_total", GLOBAL);
   for (let i = 1; i <= 3; i++) {
     failed();

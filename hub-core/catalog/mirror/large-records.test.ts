@@ -20,7 +20,8 @@ test.each([[undefined], [["api"]]])(
     const model = clusterView("c", { record: { endpoints } });
     const record = packedCluster.pack(model.record);
     const catalog = new MemoryCatalog(4_096);
-    const [source, follower] = [new MirrorSource("h", catalog), new Follower()];
+    const source = new MirrorSource("h", catalog);
+    const follower = new Follower();
     for (const load of [0.1, 0.2]) {
       for (let i = 0; i < 400; i++)
         catalog.putCluster({ ...model, record: packedCluster.pack(record, { clusterId: `c${i}`, load }) });
@@ -58,7 +59,8 @@ test("an edge stores a hub's record if it matches, and shows its readers only wh
 
 test("later changes do not affect a mirror's snapshot", () => {
   const catalog = new MemoryCatalog().putCluster(clusterView("old"));
-  const [source, follower] = [new MirrorSource("h", catalog), new Follower()];
+  const source = new MirrorSource("h", catalog);
+  const follower = new Follower();
   sync(follower, source);
   const snapshots = [undefined, "api"].map((service) => (follower.mirror as Mirror).snapshot(service));
   catalog.putCluster(clusterView("new")).removeCluster("old");

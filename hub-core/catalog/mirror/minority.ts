@@ -16,7 +16,8 @@ function inMinoritySince(
   const gateway = self.tier === "local" && self.parent !== null ? hubOf(self.parent) : catalog.hub(self.hubId);
   if (gateway && gateway.hubId !== self.hubId && !isReached(gateway)) return catalog.hubSince(gateway.hubId);
   const silentSince = gateway?.record?.cutOffSince ?? null;
-  const [all, reached] = [new Set([self.region]), new Set([self.region])];
+  const all = new Set([self.region]);
+  const reached = new Set([self.region]);
   let hasGlobal = false;
   let lostAt = 0;
   for (const hub of catalog.hubs()) {
@@ -49,7 +50,8 @@ export class Majority {
   }
 
   get lostSince(): Millis | null {
-    const [version, removed] = [this.#catalog.changes.hubs, this.#removed()];
+    const version = this.#catalog.changes.hubs;
+    const removed = this.#removed();
     if (this.#known?.version !== version || this.#known.removed !== removed)
       this.#known = { version, removed, since: inMinoritySince(this.#catalog, this.#self, removed) };
     return this.#known.since;

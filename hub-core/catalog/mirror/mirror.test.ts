@@ -72,7 +72,8 @@ test("ROUTE-51: a mirror gives exactly the hub's answer after any changes", asyn
       const source = new MirrorSource("h0", catalog);
       const follower = new Follower();
       const mirror = brought(follower, source);
-      const [hub, edge] = [routerOf(catalog), routerOf(mirror)];
+      const hub = routerOf(catalog);
+      const edge = routerOf(mirror);
       for (const [round, changes] of rounds.entries()) {
         for (const apply of changes) apply(catalog);
         expect(source.since(follower.request).whole).toBe(null);
@@ -165,12 +166,10 @@ test("ROUTE-51: a partial mirror gives exactly the hub's answer, while other ser
   const catalog = new MemoryCatalog();
   for (const [i, at] of PLACES.entries()) catalog.putHub(hubView({ hubId: `h${i}`, at }));
   for (let i = 0; i <= PART_CLUSTERS; i++) catalog.putCluster(clusterView(`idle${i}`, { service: { name: "idle" } }));
-  const [source, follower, hub, random] = [
-    new MirrorSource("h0", catalog),
-    new Follower(),
-    routerOf(catalog),
-    new Random(1),
-  ];
+  const source = new MirrorSource("h0", catalog);
+  const follower = new Follower();
+  const hub = routerOf(catalog);
+  const random = new Random(1);
   const anyPlace = () => PLACES[random.below(PLACES.length)] as (typeof PLACES)[0];
   const services = ["s0"];
   follower.hear(source.since(follower.requestFor(services)));
@@ -192,7 +191,8 @@ test("ROUTE-51: a partial mirror gives exactly the hub's answer, while other ser
         observedAt: 0,
       });
     else {
-      const [owner, name] = [`h${random.below(2)}`, `s${random.below(5)}`];
+      const owner = `h${random.below(2)}`;
+      const name = `s${random.below(5)}`;
       catalog.putCluster(clusterView(id, { owner, at: anyPlace(), service: { name }, record: { checkRttMs: rttMs } }));
     }
     follower.hear(source.since(follower.requestFor(services)));

@@ -43,7 +43,8 @@ export class SliceCopy {
   /** Returns the items that turn the previous slice into this one. */
   #changeTo(pieces: readonly Piece[]): Item[] {
     const items = new Map(pieces.map(({ binary, item }) => [binary, item]));
-    const [gone, come] = [onlyIn(this.#items, items), onlyIn(items, this.#items)];
+    const gone = onlyIn(this.#items, items);
+    const come = onlyIn(items, this.#items);
     this.#items = items;
     const changes: Item[] = [];
     for (const [key, item] of gone)

@@ -56,8 +56,10 @@ test("after any changes, a slice decides like the catalog and names no cluster o
   await fc.assert(
     fc.property(fc.array(change, { minLength: 25 }), (changes) => {
       const catalog = new MemoryCatalog().putHub(HUB);
-      const [source, copy] = [new SliceSource(catalog), new SliceCopy()];
-      const [expected, actual] = [deciding(catalog), deciding(copy.mirror)];
+      const source = new SliceSource(catalog);
+      const copy = new SliceCopy();
+      const expected = deciding(catalog);
+      const actual = deciding(copy.mirror);
       for (const [step, { kind, n, name, load, ...record }] of changes.entries()) {
         const id = `cluster-${n}`;
         const at = { latitude: 50, longitude: 3 * n };
@@ -151,7 +153,8 @@ test("a copy that follows updates from any edges equals a fresh copy", async () 
   const kinds = new Set<string>();
   await fc.assert(
     fc.property(fc.array(step, { minLength: 25, maxLength: 25 }), (steps) => {
-      const [catalog, behind] = [catalogOf(50), catalogOf(50)];
+      const catalog = catalogOf(50);
+      const behind = catalogOf(50);
       const source = new SliceSource(catalog);
       let copy = new SliceCopy();
       for (const [at, { kind, first, count, offered, load, namespace, edge, asked }] of steps.entries()) {
@@ -180,7 +183,8 @@ test("a copy that follows updates from any edges equals a fresh copy", async () 
 });
 
 test("an edge that has never seen the caller's copy sends one change in less than twice the record", () => {
-  const [catalog, copy] = [catalogOf(300), new SliceCopy()];
+  const catalog = catalogOf(300);
+  const copy = new SliceCopy();
   const endpoints = [{ url: `https://a.example/${"a".repeat(500)}`, weight: 1 }];
   const { record, ...view } = offering(300, ["api", "db"]);
   const put = (more: object) => () => catalog.putCluster({ ...view, record: { ...record, endpoints, ...more } });
@@ -204,7 +208,8 @@ test("an edge that has never seen the caller's copy sends one change in less tha
 });
 
 test("a burst takes a second request, and further ones take one", () => {
-  const [catalog, copy] = [catalogOf(300), new SliceCopy()];
+  const catalog = catalogOf(300);
+  const copy = new SliceCopy();
   const source = new SliceSource(catalog);
   follow(copy, source);
   const removals = [1, 2, 3, 4, 5, 6, 7].map((tenths) => {
@@ -215,7 +220,8 @@ test("a burst takes a second request, and further ones take one", () => {
 });
 
 test("a sketch that is malformed or contradicts its digest gets whole sections", () => {
-  const [source, copy] = [new SliceSource(catalogOf(3)), new SliceCopy()];
+  const source = new SliceSource(catalogOf(3));
+  const copy = new SliceCopy();
   const [whole] = follow(copy, source);
   for (const table of ["", "AAAA", btoa("x".repeat(256)), holdingOf(copy.held).sketch?.table ?? ""])
     expect(

@@ -10,10 +10,8 @@ vi.mock("./limits.ts", async (original) => ({
 }));
 
 const WEEK = 7 * 86_400_000;
-const [WEST, EAST] = [
-  ["g", "r1", "r1-l1"],
-  ["r2", "r2-l1"],
-];
+const WEST = ["g", "r1", "r1-l1"];
+const EAST = ["r2", "r2-l1"];
 
 function fleet(options: Partial<WorldOptions> = {}) {
   const { world, ask, register } = federation({ hubs: planet(2, 1), onCloudflare: true, ...options });

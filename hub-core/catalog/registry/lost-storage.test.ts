@@ -3,7 +3,8 @@ import type { Rumor } from "../../base/wire/catalog.ts";
 import { readStored, SPARE_PREFIX, spareBytes } from "./records/own-log.ts";
 import { federation } from "./requests/requests.test-helper.ts";
 
-const [OWNER, SIBLING] = ["r1-l1", "r1-l2"];
+const OWNER = "r1-l1";
+const SIBLING = "r1-l2";
 const DAY_MS = 86_400_000;
 
 describe.each([

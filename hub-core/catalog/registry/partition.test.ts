@@ -261,7 +261,8 @@ test.each([
 
 /** Lets one hub alone take r1-l1 for failed. */
 function giveUpOnOwner(world: World, by: string): void {
-  const [node, { identity: hub }] = [world.node(by), world.node("r1-l1")];
+  const node = world.node(by);
+  const { identity: hub } = world.node("r1-l1");
   const notice = { kind: "member-changed", group: "r1", hub, incarnation: 1, from: null, to: "failed" } as const;
   node.registry.memberChanged(notice, contextAt(world.now, world.outbox(node)));
 }

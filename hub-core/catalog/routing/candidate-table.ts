@@ -122,7 +122,8 @@ export function candidateOf(cluster: ClusterView, { namespace, service }: TableN
 
 /** Searches the sorted rows, because a `Map` would add a fifth to the table's memory. */
 export function rowOf({ candidates }: CandidateTable, id: ClusterId): number | undefined {
-  let [low, high] = [0, candidates.length];
+  let low = 0;
+  let high = candidates.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((candidates[middle] as Candidate).cluster.record.clusterId < id) low = middle + 1;

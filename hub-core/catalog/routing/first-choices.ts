@@ -44,7 +44,8 @@ export function findObstacles(candidates: Candidate[], clients: Clients): (Obsta
     for (const each of peers) if (obstacles.get(each)) obstacles.set(each, rankOf(each) === best ? null : "reserve");
   }
   return candidates.map((each, row) => {
-    const [obstacle, cause] = [obstacles.get(each), withheld[row]];
+    const obstacle = obstacles.get(each);
+    const cause = withheld[row];
     if (cause) return ruleOf(cause);
     return obstacle === undefined ? (RULES[(states[row] as Verdict) - 1] ?? "excluded") : obstacle;
   });

@@ -50,7 +50,8 @@ describe("ROUTE-96: last resorts", () => {
 
   test("an answer with last resorts holds the refusal that a route gets, and a healthy cluster has none beside it", () => {
     const { route } = routerOf({ a: failing() });
-    const [visit, plain] = [route(VISIT), route({})];
+    const visit = route(VISIT);
+    const plain = route({});
     expect(visit.ok && visit.value.refusal).toEqual(plain.ok || plain.problem);
     expect(routerOf({ a: failing(), b: { at: { latitude: 50, longitude: 100 } } }).named(VISIT)).toBe("b");
   });
@@ -79,7 +80,8 @@ describe("ROUTE-96: last resorts", () => {
   test("sticky visitors and the sides of a split keep their clusters when all checks fail", () => {
     const arms: Arm[] = [{ version: "2.0.0", tags: [], share: 0.2 }];
     const c = { service: { version: "2.0.0" } };
-    const [before, after] = [routerOf({ a: {}, b: {}, c }), routerOf({ a: failing(), b: failing(), c: failing(c) })];
+    const before = routerOf({ a: {}, b: {}, c });
+    const after = routerOf({ a: failing(), b: failing(), c: failing(c) });
     const asked = Array.from({ length: 50 }, (_, i) => ({ ...VISIT, sticky: `visitor-${i}`, part: 200 * i, limit: 1 }));
     const usual = asked.map((each) => before.named(each, arms));
     expect(new Set(usual).size).toBe(3);

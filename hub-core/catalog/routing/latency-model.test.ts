@@ -63,7 +63,8 @@ function own(from: Name, times: Record<string, number>, kind: MeasuredPath["kind
 
 /** Adds two hubs of different regions, and the times that each has for their link. */
 function linked(catalog: MemoryCatalog, a: Name, b: Name, there: number, back = there, suffix = ""): MemoryCatalog {
-  const [one, other] = [`hub-${a}${suffix}`, `hub-${b}${suffix}`];
+  const one = `hub-${a}${suffix}`;
+  const other = `hub-${b}${suffix}`;
   return catalog
     .putHub(hubView({ hubId: one, at: AT[a], region: a }))
     .putHub(hubView({ hubId: other, at: AT[b], region: b }))

@@ -46,12 +46,14 @@ export function reservedParts(
   const ends = locations.map(locationOf);
   // Equal clusters at one location are one target, and positions break ties, so that cluster ids decide nothing.
   const byPosition = (a: number, b: number): number => {
-    const [one, other] = [locations[a] as Coordinates, locations[b] as Coordinates];
+    const one = locations[a] as Coordinates;
+    const other = locations[b] as Coordinates;
     return one.latitude - other.latitude || one.longitude - other.longitude;
   };
   const targets = new Map<string, Target>();
   for (const row of rows) {
-    const [location, fixed] = [table.locationOf[row] as number, steady[row] as number];
+    const location = table.locationOf[row] as number;
+    const fixed = steady[row] as number;
     const key = `${location}/${fixed}`;
     const target = targets.get(key) ?? { location, fixed, rows: [], room: 0, taken: 0, claims: 0 };
     target.rows.push(row);

@@ -136,7 +136,8 @@ export class RoutingTables {
     if (table === null) return null;
     const breadth = breadthOf(limit);
     const isSticky = question.sticky !== null;
-    const [viewpoint, constraints] = [columnKey(question), constraintsKey(question)];
+    const viewpoint = columnKey(question);
+    const constraints = constraintsKey(question);
     const key = `basis/${service}/${strategy}/${breadth}/${isSticky}/${viewpoint}/${constraints}`;
     const cached = this.cache.get(key);
     if (cached?.kind === "basis" && cached.revision === source.revision && cached.model === model) {
@@ -210,7 +211,8 @@ function isValid({ validFrom, validUntil }: Verdicts, now: Millis): boolean {
 }
 
 function isRankedAlike(a: RouteQuestion, b: RouteQuestion): boolean {
-  const [here, there] = [a.position, b.position];
+  const here = a.position;
+  const there = b.position;
   const isSamePlace =
     here.latitude === there.latitude && here.longitude === there.longitude && here.place === there.place;
   const isSameList = a.service === b.service && a.strategy === b.strategy && a.limit === b.limit;

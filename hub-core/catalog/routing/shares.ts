@@ -171,7 +171,8 @@ export function sharesOf(inputs: DecisionInputs, ranking: Ranking, now: Millis):
   const spills = SPILLING.has(strategy) && isVouched(table, ranking.levels[0]?.[0] as number);
   for (const row of spills && lost.size + strained.length > 0 ? ranking.homes : []) {
     const keeps = Math.min(1, (table.keeps[row] as number) * (isSticky ? STICKY_STAY : 1));
-    const [ramp, loss] = [rampAt(table, row, at), lost.get(row)];
+    const ramp = rampAt(table, row, at);
+    const loss = lost.get(row);
     const because = loss ?? (ramp < keeps ? "returning" : "nearly_full");
     if (loss || keeps * ramp < 1)
       spilling.set(row, { keeps: loss ? 0 : keeps * ramp, because, takesRest: loss === "owner_away" });
@@ -237,7 +238,8 @@ export function roomWithout(inputs: DecisionInputs, ranking: Ranking, shares: Sh
  */
 export function partMoving({ keeps }: CandidateTable, spilling: Spilling, home: number, other: number): number {
   if (spilling.because !== "nearly_full") return Number(!spilling.takesRest);
-  const [own, theirs] = [keeps[home] as number, keeps[other] as number];
+  const own = keeps[home] as number;
+  const theirs = keeps[other] as number;
   return Math.max(0, 1 - own / theirs) / (1 - own);
 }
 
@@ -313,7 +315,8 @@ function fill(
     const open: { row: number; weight: number; most: number }[] = [];
     let all = 0;
     for (let i = 0; i < rows.length; i++) {
-      const [row, weight] = [rows[i] as number, weights[i] as number];
+      const row = rows[i] as number;
+      const weight = weights[i] as number;
       if (table.room[row] === 0 || row === failed || spilling.has(row)) continue;
       const most = Math.min(room.rest, fitting(row)) * rampAt(table, row, at);
       if (most === 0) continue;

@@ -57,11 +57,14 @@ function linksOf(view: CatalogView): Link[] {
   const found: Link[] = [];
   for (const [origin, record] of records) {
     for (const { peer, rttMs: there } of record.links) {
-      const [a, b, theirs] = [live(origin), live(peer), records.get(peer)];
+      const a = live(origin);
+      const b = live(peer);
+      const theirs = records.get(peer);
       if (!a || !b || !theirs || a.region === b.region) continue;
       const back = theirs.links.find((link) => link.peer === origin)?.rttMs;
       if (back === undefined) continue;
-      const [from, to] = [unitVector(measuringPlace(a)), unitVector(measuringPlace(b))];
+      const from = unitVector(measuringPlace(a));
+      const to = unitVector(measuringPlace(b));
       const rttMs = Math.min(there, back);
       const expectedMs = mapMs(measuringPlace(a), measuringPlace(b));
       const excessMs = rttMs - expectedMs;

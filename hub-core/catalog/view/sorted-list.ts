@@ -30,7 +30,8 @@ export class SortedList<T> {
 
 /** Counts by binary search, so all values that pass the test must come before the others. */
 export function countLeading<T>(sorted: readonly T[], passes: (value: T) => boolean): number {
-  let [low, high] = [0, sorted.length];
+  let low = 0;
+  let high = sorted.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (passes(sorted[middle] as T)) low = middle + 1;

@@ -55,7 +55,8 @@ test("RAFT-58: a new group acknowledges no write before a full quorum has stored
   stage.start("b", "c", "a");
   stage.run(100);
   expect([stage.leaders, stage.of("a").raft.state.commit]).toEqual([["a"], 0]);
-  const [early, read] = [stage.put("a", "early"), stage.read("a", "early")];
+  const early = stage.put("a", "early");
+  const read = stage.read("a", "early");
   stage.run(900);
   expect(stage.replies.size).toBe(0);
   for (const id of ["b", "c"]) stage.judge(id, "failed");

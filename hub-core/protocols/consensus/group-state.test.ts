@@ -72,7 +72,10 @@ type Written = readonly { readonly body: Entry["body"]; readonly after: number }
 
 /** Applies all entries, and calls `between` after each. */
 function build(state: GroupState, written: Written, between: (index: number) => GroupState = () => state): Applied[] {
-  let [now, at, index, inForce] = [state, START, 0, configurationOf(HUBS)];
+  let now = state;
+  let at = START;
+  let index = 0;
+  let inForce = configurationOf(HUBS);
   return written.flatMap((entry) => {
     at += entry.after;
     index += 1;

@@ -6,7 +6,8 @@ test("LOAD-2: each flooding caller takes half of the free places, and gets them 
   const pending = new PendingRequests<PendingRequest>();
   let id = 0;
   const flood = (name: string): number => {
-    const [request, before] = [{ sender: { name, askedAt: 0 }, deadline: 0, finish: () => undefined }, pending.size];
+    const request = { sender: { name, askedAt: 0 }, deadline: 0, finish: () => undefined };
+    const before = pending.size;
     while (pending.hasRoomFor(request, 64)) pending.add(++id, request);
     return pending.size - before;
   };

@@ -283,7 +283,9 @@ test("RAFT-75: a voter that shuts down is removed, down to one, but only if the 
 });
 
 test("RAFT-43: a voter that has left keeps its seat if the others have no quorum, so that its return restores one", () => {
-  const [a, left, failed] = [member("a"), member("b", { state: "left" }), member("c", { state: "failed" })];
+  const a = member("a");
+  const left = member("b", { state: "left" });
+  const failed = member("c", { state: "failed" });
   expect(nextConfiguration(voters("abc"), view([a, left, failed]))).toBeNull();
   expect(nextConfiguration(voters("abc"), view([a, left]))).toBeNull();
   expect(settled(voters("abc"), view([a, left, member("c")]))).toBe("ac");

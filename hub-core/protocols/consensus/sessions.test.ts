@@ -40,7 +40,9 @@ test("SESS-1: reordered and duplicated commands are applied once, or never if th
   const made = fc
     .array(fc.record({ restart: fc.nat(9).map((n) => n === 0), raise: fc.nat(3) }), { minLength: 1, maxLength: 20 })
     .map((steps) => {
-      let [incarnation, seq, floor] = [1, 0, 1];
+      let incarnation = 1;
+      let seq = 0;
+      let floor = 1;
       return steps.map(({ restart, raise }) => {
         if (restart) [incarnation, seq, floor] = [incarnation + 1, 0, 1];
         seq += 1;
@@ -53,7 +55,9 @@ test("SESS-1: reordered and duplicated commands are applied once, or never if th
     fc.property(logged, (commands) => {
       const log = new Log();
       const first = new Map<string, unknown>();
-      let [incarnation, floor, applied] = [0, 0, 0];
+      let incarnation = 0;
+      let floor = 0;
+      let applied = 0;
       for (const command of commands) {
         const { reply } = log.append([command])[0] as { reply: unknown };
         const { session: of } = command;

@@ -23,7 +23,8 @@ test.each([
 ] as const)("SESS-7: the proposer applies a command exactly as the other replicas decode it: %s", (_, operation) => {
   const entry: Entry = { term: 1, at: START, body: { kind: "commands", commands: submitted(operation).commands } };
   const context = { index: 1, term: 1, at: START, configuration: configurationOf(["a"]) };
-  const [here, there] = [freshState(), freshState()];
+  const here = freshState();
+  const there = freshState();
   const replies = here.apply(entry, context);
   expect(replies).toHaveLength(1);
   expect(there.apply(decodeEntry(encodeEntry(entry)) as Entry, context)).toStrictEqual(replies);

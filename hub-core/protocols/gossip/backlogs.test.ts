@@ -73,7 +73,8 @@ test("GOSSIP-38: a peer that cannot supply a log is not asked for it", () => {
 });
 
 test.each([false, true])("GOSSIP-38: peers abroad share many backlogs (the first falls silent: %s)", (fallsSilent) => {
-  const [origins, each] = [Array.from({ length: 60 }, (_, n) => `far-${n}`), 12];
+  const origins = Array.from({ length: 60 }, (_, n) => `far-${n}`);
+  const each = 12;
   const traffic: Traffic[] = [];
   const lost = (from: string): boolean => fallsSilent && from === "hub-01" && rumorsTo("hub-00", traffic) > 0;
   const group = new VirtualGroup({ size: 4, config, conditions: { lost }, onSent: (sent) => traffic.push(sent) });

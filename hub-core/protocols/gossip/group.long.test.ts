@@ -94,7 +94,8 @@ test("GOSSIP-5: a rumor reaches all live hubs even if others fail while it sprea
 test("GOSSIP-22: a healed partition exchanges what differs and nothing else", () => {
   const meter = new Meter();
   const group = new VirtualGroup({ size: 20, onSent: meter.note });
-  const [left, right] = [range(0, 10), range(10, 20)];
+  const left = range(0, 10);
+  const right = range(10, 20);
   const random = new Random(9);
   group.weave(left, 4, random);
   group.weave(right, 4, random);

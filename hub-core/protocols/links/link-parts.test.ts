@@ -140,7 +140,8 @@ test("LINK-18: lost, duplicated and late parts never mix two messages or block l
   const strike = fc.record({ at: fc.nat(11), kind: fc.constantFrom("lose", "repeat", "late") });
   await fc.assert(
     fc.property(fc.array(strike, { maxLength: 6 }), (strikes) => {
-      const [c, d] = [new End("c"), new End("d")];
+      const c = new End("c");
+      const d = new End("d");
       greet(c, d);
       const sent = [relay(70_000, 1), ping(1), relay(90_000, 2), relay(80_000, 3)];
       for (const each of sent) c.links.queue("d", each, 0);

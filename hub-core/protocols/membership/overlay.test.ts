@@ -111,7 +111,8 @@ test("SUSP-5: the nearest unsuspected take the place of suspected neighbours", (
 test("RING-3: no local hub wants a link that its parent, with half as many rings, does not want too", async () => {
   await fc.assert(
     fc.property(fc.uniqueArray(fc.integer({ min: 0, max: 999 }), { minLength: 10, maxLength: 40 }), (numbers) => {
-      const [ofLocal, ofParent] = [overlayOf(numbers, 8), overlayOf(numbers, 4)];
+      const ofLocal = overlayOf(numbers, 8);
+      const ofParent = overlayOf(numbers, 4);
       for (const overlay of [ofLocal, ofParent]) overlay.put({ ...hub(7), hubId: "parent", tier: "regional" });
       const wanting = numbers.map((n) => `hub-${n}`).filter((id) => ofLocal.neighboursOf(id).includes("parent"));
       expect(wanting.sort()).toEqual([...ofParent.neighboursOf("parent")].sort());

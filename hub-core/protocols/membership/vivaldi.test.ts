@@ -33,7 +33,8 @@ function embed(
 const points = Array.from({ length: 30 }, (_, i) => [(i * 53) % 101, (i * 29) % 97, (i * 71) % 89] as const);
 
 function metricRtt(a: number, b: number): number {
-  const [p, q] = [points[a], points[b]] as const;
+  const p = points[a];
+  const q = points[b];
   if (!p || !q) throw new Error("no such point");
   return 10 + 2 * Math.hypot(p[0] - q[0], p[1] - q[1], p[2] - q[2]);
 }

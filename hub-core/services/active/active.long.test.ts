@@ -726,7 +726,8 @@ test("ACTIVE-14: a readmission can be repeated, is refused for the active cluste
   expect(readmit("a", { service: "bd" })).toMatchObject({ problem: { code: "service_unknown" } });
   expect(readmit("b")).toMatchObject({ problem: { code: "cannot_readmit" } });
   expect(answerOf(readmit("c"))).toMatchObject({ standby: "c", former_primaries: ["a"] });
-  const [announced, first] = [messages().length, answerOf(readmit("a", { idempotencyKey: "first" }))];
+  const announced = messages().length;
+  const first = answerOf(readmit("a", { idempotencyKey: "first" }));
   expect(answerOf(readmit("a"))).toEqual(first);
   expect([order(watch(6_000)), messages().length]).toEqual([["b@2"], announced]);
   switchTo("a");

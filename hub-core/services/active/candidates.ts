@@ -40,9 +40,11 @@ export function candidatesOf(
   const former = new Set(awaitingReadmission(service, designation, ids));
   return ids
     .map((id) => {
-      const [view, entry] = [views.get(id), declared.get(id)];
+      const view = views.get(id);
+      const entry = declared.get(id);
       const priority = entry || !view ? (entry?.priority ?? 0) : tierOf(view);
-      const [isDeclared, fault] = [entry !== undefined, faultOf(view, service.name)];
+      const isDeclared = entry !== undefined;
+      const fault = faultOf(view, service.name);
       const isSilent = fault !== null && !isDeclared && (!view || lacksAgent(view));
       const reportsReadiness = isDeclared ? null : (view?.record.reportsReadiness ?? null);
       const addresses = (view?.record ?? entry)?.endpoints.flatMap(({ url }) => (isTunnel(url) ? [] : url)) ?? [];

@@ -63,7 +63,8 @@ export class DecisionStore {
   /** Fails with 412 unless the key still has `version`, so a leader that was replaced or paused changes nothing. */
   write(name: ServiceName, wanted: Decision, version: number, now: Millis, then: Continuation): void {
     const decision = followsClock(this.#group?.state.keyValues.revision ?? 0) ? withEpochByClock(wanted, now) : wanted;
-    const [key, value] = [`${ACTIVE_PREFIX}${serviceKey(name)}`, JSON.stringify(decision)];
+    const key = `${ACTIVE_PREFIX}${serviceKey(name)}`;
+    const value = JSON.stringify(decision);
     const put = { kind: "put", key, value, lease: null, expect: { version }, fence: null } as const;
     const logged: Continuation = (reply, ctx) => {
       if (reply.ok) log(name, decision, ctx);

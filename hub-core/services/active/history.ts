@@ -108,7 +108,8 @@ export function formerPrimariesOf(
 ): ClusterId[] {
   const { primaries, readmitted, standbys = [], is_complete } = historyOf(designation);
   const current = designation.cluster_id ?? designation.change?.to;
-  const [isAnyWaiting, known] = [primaries.some((id) => id !== current), new Set([...declared, ...standbys])];
+  const isAnyWaiting = primaries.some((id) => id !== current);
+  const known = new Set([...declared, ...standbys]);
   const isDoubtful = (id: ClusterId): boolean => !is_complete || (isAnyWaiting && !known.has(id));
   const present = clusters.filter((id) => primaries.includes(id) || (isDoubtful(id) && !readmitted.includes(id)));
   return [...new Set([...present, ...primaries.toReversed()])].filter((id) => id !== current);

@@ -7,7 +7,8 @@ const lease = (cluster_id: string, epoch: number, valid_ms: number): Lease[] => 
 
 test("ACTIVE-2: a lease counts from its question, and a late answer replaces no lease that ends later", () => {
   const holder = new LeaseHolder();
-  const [first, second] = [holder.ticket(0), holder.ticket(5_000)];
+  const first = holder.ticket(0);
+  const second = holder.ticket(5_000);
   holder.take(lease("b", 2, 4_000), second, 6_000);
   holder.take(lease("a", 1, 4_000), first, 6_500);
   expect(holder.of("default", "db", 7_000)).toMatchObject({ cluster_id: "b", valid_ms: 2_000 });

@@ -100,7 +100,8 @@ export function notePromoter(
   now: Millis,
 ): void {
   for (const listed of services.filter(awaitsReadiness)) {
-    const [governed, { decision, version }] = [active.services.get(serviceKey(listed)), active.store.of(listed)];
+    const governed = active.services.get(serviceKey(listed));
+    const { decision, version } = active.store.of(listed);
     const candidates = governed ? active.candidatesOf(governed) : [];
     const target = candidates.find(({ id }) => id === listed.change?.to);
     if (!target || target.reportsReadiness || !active.store.isMember) continue;

@@ -372,7 +372,8 @@ test("SITE-17: only a rollback to the replaced version alone brings it back with
 });
 
 test("SITE-11: a restore gives a replaced version no clients, whether its cluster returns late or after the canary", () => {
-  const [lab, fresh] = [new Lab(), new Lab()];
+  const lab = new Lab();
+  const fresh = new Lab();
   lab.start();
   lab.serve(12, ["west"]);
   const { runs } = answerOf(lab.api.ask("east", { kind: "canary-export" }));

@@ -101,7 +101,8 @@ test("INC-3: requests that no cluster answered are judged against all requests o
 });
 
 test("INC-3: an alarm ends after successes, or after a long time without requests", () => {
-  const [busy, idle] = [new Traffic(), new Traffic()];
+  const busy = new Traffic();
+  const idle = new Traffic();
   for (const traffic of [busy, idle]) for (let second = 0; second < 100; second++) traffic.report(20, 20);
   busy.report(150, 0);
   expect([busy.alarms, idle.alarms]).toEqual([1, 1]);

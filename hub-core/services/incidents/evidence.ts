@@ -133,7 +133,8 @@ function withRemaining(
   // Judging every cluster of every service would stop a hub with a full catalog for a second.
   let remaining: string[] = [];
   for (const cluster of serving.catalog.clustersOffering(name)) {
-    const [id, last] = [cluster.record.clusterId, remaining[MOST_REMAINING - 1]];
+    const id = cluster.record.clusterId;
+    const last = remaining[MOST_REMAINING - 1];
     if ((last === undefined || id < last) && remains(cluster)) remaining = firstOf([...remaining, id]);
   }
   if (remaining.length === 0) {
@@ -169,7 +170,8 @@ export function changesBefore(beganAt: Millis, services: readonly Service[], sou
   const changes: PriorChange[] = [];
   const add = (change: PriorChange): void => {
     if (change.at < beganAt - LOOK_BACK_MS || change.at > beganAt + LOOK_AHEAD_MS) return;
-    const [target, summary] = [cutToBytes(change.target, DETAIL_BYTES), cutToBytes(change.summary, DETAIL_BYTES)];
+    const target = cutToBytes(change.target, DETAIL_BYTES);
+    const summary = cutToBytes(change.summary, DETAIL_BYTES);
     changes.push({ ...change, target, summary });
   };
   const audited = [...audits.hubs()].flatMap((hubId) => Array.from(audits.of(hubId), (each) => [hubId, each] as const));

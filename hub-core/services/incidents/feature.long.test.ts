@@ -1217,7 +1217,8 @@ class FetchLab extends ApiLab {
       const { now } = this.world;
       const all = Object.entries(results).map(([cluster, result]) => {
         const series = { namespace: "default", service: "api", site: "", cluster, isVisit: true, ...more };
-        const [row, id] = [{ ...noFigures(), ...series, at: now }, hash32(`${cluster} ${now}`)];
+        const row = { ...noFigures(), ...series, at: now };
+        const id = hash32(`${cluster} ${now}`);
         const ms = result === "unanswered" ? 9_000 : 5;
         addResponse(row, result === "failed" ? 500 : 200, ms, "DE");
         const request = { id, at: now, visitor: id, page: id, kind: 1, isDocument: true, isRepeat: false };

@@ -36,7 +36,8 @@ export function diagnose(own: History, peers: readonly History[], now: Millis): 
   if (run.length < LEAST_VISITORS) return null;
   const bad = run.filter(({ isBad }) => isBad);
   if (!isBroad(run, bad, own) || mayBePause(bad)) return null;
-  const [from, until] = [(bad[0] as Judged).at, (bad.at(-1) as Judged).at];
+  const from = (bad[0] as Judged).at;
+  const until = (bad.at(-1) as Judged).at;
   const kinds = new Set(bad.map(({ kind }) => kind));
   // If each page is a kind of its own, the peers never get the same ones. Waits at many kinds are no fault of a page.
   const isGeneral = new Set(bad.flatMap(({ kind, result }) => (result === "failed" ? [] : kind))).size >= MANY_KINDS;

@@ -23,7 +23,8 @@ function catalogOf(clusters: Record<string, string[]>): MemoryCatalog {
 function service(catalog = catalogOf({ default: ["a", "b", "c"] })) {
   const judge = new Judge(catalog);
   judge.rules = undefined;
-  let [id, now] = [0, 1_000_000];
+  let id = 0;
+  let now = 1_000_000;
   /** The start of each copy's latest request. */
   const began: Record<string, number> = {};
   const play = (

@@ -38,7 +38,8 @@ test("SITE-19: the clusters that serve are exactly those that the router chooses
         const record = { state, metadata: { routing: { priority } } };
         catalog.putCluster(clusterView(`c${i}`, { vouched, service: { version }, record }));
       }
-      const [router, splits] = [routerOver(catalog, hub), { api: arms }];
+      const router = routerOver(catalog, hub);
+      const splits = { api: arms };
       const question = { ...plainQuestion("api", HERE), ...(active !== undefined && { active }) };
       const shares = [0, 9_999].flatMap((part) => routeShares(router, onItsSide({ ...question, part }, splits), 1));
       const serving = serversOf({ catalog, splits, activeOf: () => active }, "default", "api").filter(

@@ -172,7 +172,8 @@ export class Declarations {
   #handDown(now: Millis): boolean {
     if (now < this.#copyAt) return false;
     const target = this.#hub.agreement.all().find(({ group }) => group !== GLOBAL_GROUP);
-    const [source, copy] = [this.#replicas.get(GLOBAL_GROUP), target && this.#replicas.get(target.group)];
+    const source = this.#replicas.get(GLOBAL_GROUP);
+    const copy = target && this.#replicas.get(target.group);
     if (!source || !copy || !target?.raft.leadership?.settled) return false;
     const [head] = [...source.heads.values()]
       .filter((each) => stampOf(each) > stampOf(copy.heads.get(each.namespace)))

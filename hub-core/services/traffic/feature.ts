@@ -46,7 +46,8 @@ export const traffic: Feature<"traffic", "declarations"> = {
   needs: ["declarations"],
   records: [visitsRecord],
   open: (hub, { stored }) => {
-    const [ledger, visits] = [new Ledger(hub, stored.trafficJournal ?? null), new RecentVisits(hub)];
+    const ledger = new Ledger(hub, stored.trafficJournal ?? null);
+    const visits = new RecentVisits(hub);
     ledger.listeners.push((rows, _, now) => visits.count(rows, now));
     return { ledger, uptime: new UptimeWatch(hub), visits };
   },

@@ -57,7 +57,8 @@ test("TRAFFIC-1: counts of many isolates and hubs are exact, and their percentil
 
 test("TRAFFIC-2: every request counts once, whichever calls and answers are lost", async () => {
   const property = fc.property(fc.array(fc.constantFrom("call lost", "answer lost", "delivered")), (fates) => {
-    const [outbox, inbox] = [new TrafficOutbox(() => "id"), new TrafficInbox()];
+    const outbox = new TrafficOutbox(() => "id");
+    const inbox = new TrafficInbox();
     const received: TrafficRow[] = [];
     for (const [call, fate] of [...fates, "delivered", "delivered"].entries()) {
       if (call < fates.length) outbox.count(SERVED, 0);

@@ -131,7 +131,9 @@ export class Losses {
     threshold: number,
   ): Generator<void, Verdict["overload"]> {
     const { now } = this.#present;
-    const [copy, pace, policy] = [this.#copy, this.#pace, this.#policyFor(subject)];
+    const copy = this.#copy;
+    const pace = this.#pace;
+    const policy = this.#policyFor(subject);
     const streams = presentTraffic(subject.clusters, this.#usages.at(subject));
     const groups = clientGroupsOf(streams, copy.hold(clusters)).filter(({ measured }) => measured > 0);
     const doubtful = losses.filter(mayOverload(serving, groups, policy, threshold));

@@ -152,7 +152,8 @@ test("WHATIF-2: clients move when a service becomes single_active, and when it s
     new Set(
       preview(present, { singleActive: { namespace, services } }).moves.flatMap(({ after }) => Object.keys(after)),
     );
-  const [off, on] = [presentOf(clusters), presentOf(clusters, {}, [ACTIVE])];
+  const off = presentOf(clusters);
+  const on = presentOf(clusters, {}, [ACTIVE]);
   expect(targets(off, "default", [ACTIVE])).toEqual(new Set(["web-london"]));
   expect(targets(on, "default", [])).toContain("web-tokyo");
   expect(targets(on, "default", [ACTIVE])).toEqual(new Set());
@@ -208,7 +209,8 @@ test("ACTIVE-13: a former primary takes over in no prediction", () => {
 
 test("WHATIF-4: a version that a canary has stopped is no survivor", () => {
   const splits = { "default/web": [{ version: "2.0.0", tags: [], share: 0, canary: "stopped" }] } as const;
-  const [old, bad] = [{ version: "1.0.0" }, { version: "2.0.0" }];
+  const old = { version: "1.0.0" };
+  const bad = { version: "2.0.0" };
   expect(said(presentOf([at("london", old), at("tokyo", bad)], splits))).toEqual([
     "web would not survive the loss of web-london: only a stopped version is left",
   ]);

@@ -135,7 +135,8 @@ export function* whatIf(
   const asked = [...used].filter((service) => services?.includes(service) ?? true);
   const least = supposition.splits ? MOVED.bySplit : MOVED.byLoad;
   const moves: Consequences["moves"][number][] = [];
-  const [loads, warnings]: [Load[][], Warning[][]] = [[], []];
+  const loads: Load[][] = [];
+  const warnings: Warning[][] = [];
   const served = { before: new Served(), after: new Served() };
   const spent = { effort: 0, share: 0, mergedKm: 0 };
   const unmerged = { effort: 0, groups: 0 };
@@ -220,7 +221,8 @@ function movesOf(
   future: Distribution | undefined,
   least: number,
 ): Consequences["moves"] {
-  const [was, will] = [partsOf(past), partsOf(future)];
+  const was = partsOf(past);
+  const will = partsOf(future);
   if (partMoved(was, will) <= least) return [];
   // List the same clusters before and after. Otherwise a cluster omitted from one list would appear to be new.
   const named = new Set([...largest(was), ...largest(will)]);
@@ -280,12 +282,14 @@ function loadsOf(groups: readonly ClientGroup[], past: Flow, future: Flow): Load
       distributions.map(({ shares }) => shares),
       ({ rps }) => rps,
     );
-  const [ratesBefore, ratesAfter] = [ratesOf(past), ratesOf(future)];
+  const ratesBefore = ratesOf(past);
+  const ratesAfter = ratesOf(future);
   const loads: Load[] = [];
   for (const { record } of future.clusters.values()) {
     for (const { name: service, capacity } of record.services) {
       const key = offerKey(record.clusterId, service);
-      const [before, after] = [past.carried.get(key) ?? 0, future.carried.get(key) ?? 0];
+      const before = past.carried.get(key) ?? 0;
+      const after = future.carried.get(key) ?? 0;
       const rps = { before: rounded(ratesBefore.get(key) ?? 0), after: rounded(ratesAfter.get(key) ?? 0) };
       // Requests that take less than a millisecond have a rate, but none is in flight.
       if (!differs({ before, after }) && !differs(rps)) continue;
@@ -317,7 +321,8 @@ function differs({ before, after }: Change<number>): boolean {
 function filledOf(loads: readonly Load[]): Consequences["filled"] {
   return loads.flatMap(({ cluster_id, service, load }) => {
     if (!load) return [];
-    const [load_before, load_after] = [Math.min(NEARLY_FULL, load.before), Math.min(NEARLY_FULL, load.after)];
+    const load_before = Math.min(NEARLY_FULL, load.before);
+    const load_after = Math.min(NEARLY_FULL, load.after);
     const overloaded = load_after > OVERLOADED;
     return load_after > load_before ? [{ cluster_id, service, load_before, load_after, overloaded }] : [];
   });
@@ -342,7 +347,8 @@ function latencyOf({ inFlightBy }: Served): Latency {
   const whole = all.reduce((sum, [, inFlight]) => sum + inFlight, 0);
   if (whole === 0) return { mean: null, p95: null };
   const mean = all.reduce((sum, [ms, inFlight]) => sum + ms * inFlight, 0) / whole;
-  let [left, at] = [0.95 * whole, 0];
+  let left = 0.95 * whole;
+  let at = 0;
   while (at < all.length - 1 && left > (all[at]?.[1] ?? 0)) left -= all[at++]?.[1] ?? 0;
   return { mean: rounded(mean), p95: all[at]?.[0] ?? 0 };
 }

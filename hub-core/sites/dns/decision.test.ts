@@ -2,7 +2,10 @@ import { expect, test } from "vitest";
 import { type Candidate, decide } from "./decision.ts";
 
 const STATES = { "+": "passing", "-": "failing", "~": "recovering" } as const;
-const [A, B, A6, B6] = ["192.0.2.1", "192.0.2.2", "2001:db8::1", "2001:db8::2"];
+const A = "192.0.2.1";
+const B = "192.0.2.2";
+const A6 = "2001:db8::1";
+const B6 = "2001:db8::2";
 const STANDBY = { priority: 1 };
 
 /** `seen` has one sign for each observer. The last character of a value names its server. */

@@ -143,7 +143,9 @@ export class Dns {
   called(id: string, outcome: DnsOutcome, ctx: ReplyContext): void {
     const { now } = ctx;
     this.#readDeclarations(ctx);
-    const [call, kept, writer] = [this.#calls.get(id), this.#hosts.get(id), this.#writers.get(id)];
+    const call = this.#calls.get(id);
+    const kept = this.#hosts.get(id);
+    const writer = this.#writers.get(id);
     this.#calls.delete(id);
     this.#isStale = true;
     if (!call || !kept || !writer) return;
@@ -364,7 +366,8 @@ export class Dns {
   #startReads(states: readonly HostState[], ctx: ReplyContext): void {
     const { now } = ctx;
     const due = states.map((state) => {
-      const [writer, turn] = [this.#writerOf(state.kept), this.#turnIn(state)];
+      const writer = this.#writerOf(state.kept);
+      const turn = this.#turnIn(state);
       return { state, at: writer.follow(state, turn, now), willWrite: writer.isDue(state, turn, now) };
     });
     for (const { state, at, willWrite } of due.sort((a, b) => a.at - b.at)) {

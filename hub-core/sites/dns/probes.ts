@@ -144,7 +144,8 @@ export class Probes {
 
   /** `failureOf` returns null for a pass, and undefined if the runner could not check. */
   #finish(id: number, now: Millis, failureOf: (watched: Watched) => string | null | undefined): boolean {
-    const [running, watched] = [this.#running.get(id), this.#watched.get(id)];
+    const running = this.#running.get(id);
+    const watched = this.#watched.get(id);
     this.#running.delete(id);
     this.#nextAt = now;
     if (!running || !watched) return false;

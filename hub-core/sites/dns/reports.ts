@@ -118,7 +118,8 @@ export function publishedAfter(
   now: Millis,
 ): Published {
   const { ttlMs, isForeign, hubId, reason } = found;
-  const [at, values] = [Math.floor(now), found.values.slice(0, MAX_VALUES)];
+  const at = Math.floor(now);
+  const values = found.values.slice(0, MAX_VALUES);
   // A value that stays is cached too, under its former TTL.
   const left = (last?.values ?? []).filter((value) => !values.includes(value) || ttlMs < (last?.ttlMs ?? 0));
   const cached = [

@@ -75,7 +75,8 @@ export class Writer {
   follow(state: HostState, turn: Turn, now: Millis): Millis {
     const { kept, targets, report, decision, observers } = state;
     const { pace, rank, readEveryMs } = turn;
-    const [settings, probes] = [JSON.stringify(kept.settings), targets.map(({ probe }) => probe.id).join()];
+    const settings = JSON.stringify(kept.settings);
+    const probes = targets.map(({ probe }) => probe.id).join();
     // After a pause, a provider that cannot list records may have any.
     if (settings !== this.#settings || (this.#wasPaused && !report.pause.isOn)) {
       this.#proveAt = now + (this.fault === null ? rank * readEveryMs : 0);
@@ -149,7 +150,8 @@ export class Writer {
       return null;
     }
     const { wanted } = decision;
-    const [before, ttl] = [records.map(valueIn), Math.ceil(kept.settings.ttl_ms / 1_000)];
+    const before = records.map(valueIn);
+    const ttl = Math.ceil(kept.settings.ttl_ms / 1_000);
     const reason = areSame(sorted(before), wanted) ? "confirms the records and their TTL" : reasonOf(decision, before);
     this.#sent = { values: wanted, ttlMs: 1_000 * ttl, isForeign: false, reason };
     this.#proveAt = now;

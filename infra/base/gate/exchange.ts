@@ -256,7 +256,8 @@ export class Exchange implements ConnectionUser, MessageReceiver {
   }
 
   closed(error: Error | null): void {
-    const [connection, upstream] = [this.#connection, this.#upstream];
+    const connection = this.#connection;
+    const upstream = this.#upstream;
     if (!connection || !upstream) return;
     if (this.#held && this.#isConnected) {
       this.#repeats += 1;

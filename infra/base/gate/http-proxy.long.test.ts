@@ -217,7 +217,8 @@ describe("region choice", () => {
     upstream(region, answering(`HTTP/1.1 200 OK\r\nContent-Length: ${region.length}\r\n\r\n${region}`));
 
   test("a connection outlives the region that answered on it", async () => {
-    const [near, far] = [await naming("near"), await naming("far")];
+    const near = await naming("near");
+    const far = await naming("far");
     door = await lab([near, far]);
     const client = await door.client(GET);
     await client.until(has("near"));

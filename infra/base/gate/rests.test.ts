@@ -3,7 +3,8 @@ import { expect, test, vi } from "vitest";
 import { FEW_REFUSALS, Rests } from "./rests.ts";
 
 test("LOAD-5: the gate rests once after a turn that refuses a flood, unless connections wait", async () => {
-  const [accepts, rest] = [{ areWaiting: false }, vi.fn()];
+  const accepts = { areWaiting: false };
+  const rest = vi.fn();
   const rests = new Rests(accepts, rest);
   const restsAfter = async (refusals: number): Promise<number> => {
     rest.mockClear();

@@ -43,7 +43,8 @@ async function sendInPieces(end: End, whole: Buffer, cuts: readonly number[]): P
   }
 }
 
-const [CR, LF] = [13, 10];
+const CR = 13;
+const LF = 10;
 const latin1 = (text: string): Buffer => Buffer.from(text, "latin1");
 const bytes = (maxLength: number) => fc.uint8Array({ maxLength }).map((values) => Buffer.from(values));
 /** The value of a header, or a reason phrase. */

@@ -145,7 +145,8 @@ test.each<[string, keyof typeof REFUSALS, number]>([
   for (const end of open()) await answer(end);
   const first = await door.client(call(line));
   await expect.poll(() => like("a").length).toBe(1);
-  const [refused, body] = [like("a")[0], REFUSALS[code]];
+  const refused = like("a")[0];
+  const body = REFUSALS[code];
   await refused?.take(refused.received.length);
   refused?.send(`HTTP/1.1 503 Service Unavailable\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
   await first.until(({ text }) => text.endsWith(body));

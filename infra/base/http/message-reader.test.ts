@@ -128,7 +128,8 @@ test("node:http finds the same requests in any input, as far as both accept it",
   let compared = 0;
   const agree = fc.property(fc.array(request, { minLength: 3, maxLength: 3 }), changes, async (parts, edits) => {
     const text = edits.reduce((all, [at, cut, put]) => all.slice(0, at) + put + all.slice(at + cut), parts.join(""));
-    const [own, other] = [ours(Buffer.from(text)), await nodes(Buffer.from(text))];
+    const own = ours(Buffer.from(text));
+    const other = await nodes(Buffer.from(text));
     expect(own.slice(0, other.length)).toEqual(other.slice(0, own.length));
     compared += Math.min(own.length, other.length);
   });

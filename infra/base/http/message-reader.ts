@@ -46,7 +46,10 @@ const EMPTY_LINE = /\n\r?\n/;
 const HEAD_END = Buffer.from("\r\n\r\n");
 const SHORT_BYTES = 2_048;
 const FRAMING = ["content-length", "transfer-encoding"];
-const [TAB, LF, CR, SPACE] = [9, 10, 13, 32];
+const TAB = 9;
+const LF = 10;
+const CR = 13;
+const SPACE = 32;
 
 /** Finds a few headers and those of the framing. That is much faster than listing all, for a head that passes unchanged. */
 export class WantedFields {

@@ -24,7 +24,8 @@ const NOBODY: Waiting = { requests: 0, oldest_at: null };
  */
 export async function answered(access: Access, hub: string, { withinMs, progress }: Patience): Promise<boolean> {
   const since = Date.now();
-  let [others, unheard] = [0, 0];
+  let others = 0;
+  let unheard = 0;
   for (;;) {
     const waiting = await waitingAt(access, hub);
     const isOver = Date.now() - since >= withinMs;

@@ -75,7 +75,9 @@ test("an endless stream is refused at the limit for text files", async () => {
 });
 
 test("a state directory hides itself from git, unless it is a folder with the user's own files", async () => {
-  const [fresh, earlier, own] = [join(directory, "fresh"), join(directory, ".mpreg"), join(directory, "own")];
+  const fresh = join(directory, "fresh");
+  const earlier = join(directory, ".mpreg");
+  const own = join(directory, "own");
   for (const path of [earlier, own]) await mkdir(join(path, "content"), { recursive: true });
   for (const path of [fresh, fresh, earlier, own]) await useStateDirectory(path);
   for (const path of [fresh, earlier]) expect(await readFile(join(path, ".gitignore"), "utf8")).toBe("*\n");

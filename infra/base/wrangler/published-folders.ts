@@ -42,7 +42,8 @@ export function publishedFolders(near: readonly string[]): PublishedFolder[] {
 /** The folders above the starts, those of their projects, and those beside these projects. */
 function foldersAround(starts: readonly string[]): Set<string> {
   const shared = sharedFolders();
-  const [inProjects, beside] = [new Set<string>(), new Set<string>()];
+  const inProjects = new Set<string>();
+  const beside = new Set<string>();
   for (const start of starts) {
     // The home folder, the temporary one and those above them hold much that has nothing to do with this project.
     const own = ancestorsOf(start).filter((folder) => shared.every((each) => pathWithin(folder, each) === null));
@@ -81,7 +82,8 @@ function possibleConfigsIn(folder: string): string[] {
 }
 
 function foldersNamedIn(file: string): NamedFolder[] {
-  const [name, stats] = [basename(file), statOf(file)];
+  const name = basename(file);
+  const stats = statOf(file);
   if (!stats?.isFile() || stats.size > MAX_CONFIG_BYTES) return [];
   const read =
     name === "package.json" ? foldersInScripts : PROGRAMS.includes(name) ? foldersInProgram : foldersInSettings;

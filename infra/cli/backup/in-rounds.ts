@@ -15,7 +15,8 @@ export async function inRounds(
   for (let left = planned; ;) {
     try {
       const restored = await write();
-      const [before, last] = [countsOf(planned), countsOf(left)];
+      const before = countsOf(planned);
+      const last = countsOf(left);
       for (const [i, counts] of countsOf(restored).entries())
         for (const name of ["written", "deleted"] as const)
           counts[name] += (before[i]?.[name] ?? 0) - (last[i]?.[name] ?? 0);

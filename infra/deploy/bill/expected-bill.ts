@@ -189,7 +189,8 @@ function clientTimes({ isBound }: ClientTraffic): RoleTimes {
 
 /** The factor for the CPU times of the edges that clients call. */
 function clientPace({ regions }: Federation, traffic: ClientTraffic): number {
-  const [times, rps] = [clientTimes(traffic), clientRequests(traffic) / MONTH_SECONDS];
+  const times = clientTimes(traffic);
+  const rps = clientRequests(traffic) / MONTH_SECONDS;
   if (traffic.isolates === undefined) return paceOf(times, rps, modelOf(traffic));
   return paceFactor(times, (1_000 * traffic.isolates * regions.length) / rps);
 }

@@ -42,7 +42,8 @@ export function idleWork(
   const { network, registry } = profileValues(profile);
   if (network.restMs === 0) return awake(groups, profile);
   const work = resting(federation, hub, groups, profile);
-  const [urls, everyMs] = [clusters * like.checks, like.checkEveryMs ?? registry.healthCheckIntervalMs];
+  const urls = clusters * like.checks;
+  const everyMs = like.checkEveryMs ?? registry.healthCheckIntervalMs;
   // Health checks run when the hub wakes up anyway. Only those that are due more often need alarms of their own.
   const alarms = everyMs < network.restMs ? Math.round(Math.min(urls / everyMs, 1 / CHECK_MS) * HOUR_MS) : 0;
   const rounds = alarms || Math.ceil(urls / MAX_CHECKS_AT_ONCE) * (HOUR_MS / everyMs);

@@ -140,7 +140,8 @@ export class Queues {
   #time(ticket: Ticket, lateMs: DurationMs, now: Millis): void {
     const { endpoint, entry, networkMs, isGuest } = ticket;
     const { queue, congestion } = endpoint;
-    const [usual, relief] = [this.#usual, this.#relief];
+    const usual = this.#usual;
+    const relief = this.#relief;
     const tookMs = Math.max(0, now - entry.at);
     if (!congestion && !endpoint.run) usual.count(tookMs > lateMs);
     const goodMs = Math.max(networkMs + usual.upperMs + AIMED_WAIT_MS, relief.clearlyBetterMs);

@@ -15,7 +15,8 @@ export function cipherAtOnce(method: string, input: readonly unknown[]): ArrayBu
   const [algorithm, key, first, second] = input as [Algorithm, unknown, Bytes, Bytes];
   if (!(key instanceof CryptoKey)) return undefined;
   const { name, hash, length } = key.algorithm as { name: string; hash: { name: string }; length: number };
-  const [secret, data] = [KeyObject.from(key as never), new Uint8Array(first)];
+  const secret = KeyObject.from(key as never);
+  const data = new Uint8Array(first);
   if (name === "HMAC") {
     const hmac = createHmac(hash.name, secret);
     return method === "sign"

@@ -5,7 +5,8 @@ import { enter, type ModuleState, withOwnVariables } from "./module-state.ts";
 test("each isolate has its own variables and containers, and shares constants", () => {
   const source = "let calls = 0;\nconst own = [];\nconst ALL = [];\nreturn () => [++calls, own.push(0), ALL.push(0)];";
   const call = runInThisContext(`(() => {\n${withOwnVariables(source)}})()`);
-  const [first, second]: [ModuleState, ModuleState] = [[], []];
+  const first: ModuleState = [];
+  const second: ModuleState = [];
   const results = [first, second, first].map((state) => {
     enter(state);
     return call().join();

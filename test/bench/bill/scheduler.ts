@@ -124,7 +124,8 @@ export class Scheduler {
 
   /** Like `call`, and counts as a wait for everything that follows from the answer. */
   callHub<T>(eachWayMs: DurationMs, hub: Owner, work: () => T | Promise<T>): Promise<T> {
-    const [startedAt, before] = [this.now, this.#waits];
+    const startedAt = this.now;
+    const before = this.#waits;
     return this.call(eachWayMs, hub, work).finally(() => {
       this.#waits = [...before, ...this.waitsSince(startedAt)];
       this.#noteWait(hub.place, startedAt);

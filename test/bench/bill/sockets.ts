@@ -25,7 +25,8 @@ class Socket extends EventTarget {
   #attachment: unknown = null;
 
   static pair(scheduler: Scheduler, network: Network): [Socket, Socket] {
-    const [client, server] = [new Socket(scheduler, network), new Socket(scheduler, network)];
+    const client = new Socket(scheduler, network);
+    const server = new Socket(scheduler, network);
     [client.#peer, server.#peer] = [server, client];
     return [client, server];
   }
@@ -62,7 +63,8 @@ class Socket extends EventTarget {
   }
 
   #carry(arrive: () => void): void {
-    const [from, to] = [this.#owner as Owner, this.#peer.#owner];
+    const from = this.#owner as Owner;
+    const to = this.#peer.#owner;
     if (!to) return void this.#peer.#early.push(() => this.#carry(arrive));
     if (this.#isBroken) return;
     const wayMs = this.#network.wayMs(from, to);

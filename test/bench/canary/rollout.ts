@@ -61,7 +61,8 @@ class Edge {
     const page = random.float();
     const order = [...this.#outliers.order(this.#sides[side] ?? [], true, now), ...(this.#sides[1 - side] ?? [])];
     const tried: string[] = [];
-    let [status, tookMs] = [0, 0];
+    let status = 0;
+    let tookMs = 0;
     for (const { cluster_id, region, isNew } of order) {
       const attempt = { isNew, region, atMs: now, page, random };
       status = behaviour.status(attempt);
@@ -102,13 +103,16 @@ export function rollOut(behaviour: Case, seed: number): Result {
   const first = hubs[0] as Canaries;
   first.request({ kind: "canary-start", id: "run", version: "2", ...SERVICE, ...PLAN }, contextAt(0));
 
-  let [now, requestAt, ended] = [0, 0, 0];
+  let now = 0;
+  let requestAt = 0;
+  let ended = 0;
   for (let turn = 0; ended < edges.length && now < GIVE_UP_MS; turn++) {
     now += TURN_MS;
     for (; requestAt < now; requestAt += exponential(1_000 / REQUESTS_PER_SECOND, random))
       random.pick(edges)?.serve(behaviour, random, Math.floor(requestAt));
     for (const deliver of gossip.splice(0)) deliver();
-    const [hub, edge] = [hubs[turn % hubs.length] as Canaries, edges[turn % edges.length] as Edge];
+    const hub = hubs[turn % hubs.length] as Canaries;
+    const edge = edges[turn % edges.length] as Edge;
     const batch = edge.traffic.next();
     edge.traffic.acknowledge(batch);
     hub.counted(batch?.rows ?? [], now);

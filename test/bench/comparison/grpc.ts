@@ -83,7 +83,8 @@ export function textsAt(message: Buffer, [number, ...inner]: readonly number[]):
     return byte < 128 ? byte : byte - 128 + 128 * varint();
   };
   while (at < message.length) {
-    const [tag, length] = [varint(), varint()];
+    const tag = varint();
+    const length = varint();
     if ((tag & 7) !== LENGTH_DELIMITED) continue;
     if (tag >> 3 === number) texts.push(...textsAt(message.subarray(at, at + length), inner));
     at += length;

@@ -40,7 +40,8 @@ export async function takeTurns<Target extends Contender>(
       // The first request of each client opens its connection.
       await load(turn, clients, 0, []);
       const earlier = result.latencies.length;
-      const [cpuBefore, since] = [processUse(contender.pids).cpuMs, performance.now()];
+      const cpuBefore = processUse(contender.pids).cpuMs;
+      const since = performance.now();
       await load(turn, clients, forMs, result.latencies);
       result.rates.push((1_000 * (result.latencies.length - earlier)) / (performance.now() - since));
       result.cpuMs += processUse(contender.pids).cpuMs - cpuBefore;

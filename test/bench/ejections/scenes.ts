@@ -23,7 +23,8 @@ interface Asked {
 export type Scene = (asked: Asked) => Partial<Pick<Sample, "result" | "ms">> | false;
 
 export const DAY_MS = 86_400_000;
-const [A, B] = [hash32("https://a.example"), hash32("https://b.example")];
+const A = hash32("https://a.example");
+const B = hash32("https://b.example");
 const FAILED = { result: "failed" } as const;
 /** Five minutes in every six hours. */
 const isEpisode = (at: Millis): boolean => at % (DAY_MS / 4) > DAY_MS / 4 - 300_000;
@@ -33,7 +34,8 @@ export const HARMLESS: Readonly<Record<string, Scene>> = {
   "long polls of up to 30 s": ({ page, random }) => page < 3 && { ms: random.below(30_000) },
   "streams that pause": ({ page, random }) => page < 2 && random.float() < 0.5 && { result: "unanswered", ms: 4_050 },
   "a fifth of the visitors click on within 0.3 s": ({ random }) => {
-    const [ms, patienceMs] = [20 + random.below(200), random.below(1_500)];
+    const ms = 20 + random.below(200);
+    const patienceMs = random.below(1_500);
     return patienceMs < ms ? { result: "unanswered", ms: patienceMs } : { ms };
   },
   "one copy is 600 ms further away": ({ copy, random }) => copy === "a" && { ms: 620 + random.below(900) },
@@ -59,7 +61,8 @@ export function simulate(scene: Scene, perMinute: number, lastsMs: DurationMs, s
   let states = new Map<string, string>();
   let cautions: Caution[] = [];
   const sampler = new Sampler();
-  let [id, reportAt] = [0, 0];
+  let id = 0;
+  let reportAt = 0;
   const ask = (copy: string, page: number, visitor: number, at: Millis): Sample => {
     const { result = "served", ms = 20 + random.below(200) } = scene({ copy, page, visitor, at, random }) || {};
     const endpoint = copy === "a" ? A : B;
@@ -100,7 +103,8 @@ export function simulate(scene: Scene, perMinute: number, lastsMs: DurationMs, s
         if (state === "ejected" && before.get(copy) !== state) counts.ejections += 1;
       }
     }
-    const [page, visitor] = [random.below(8), random.below(40)];
+    const page = random.below(8);
+    const visitor = random.below(40);
     const own = visitor < 20 && visitor % 4 === 0 ? "b" : "a";
     const other = own === "a" ? "b" : "a";
     const {

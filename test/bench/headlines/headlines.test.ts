@@ -116,13 +116,16 @@ test("the README repeats only numbers of the headline table", () => {
   const numbersIn = (page: string): string[] =>
     /<!-- measured: (?:summary|headlines) -->(.*?)<!-- end -->/s.exec(readText(page))?.[1]?.match(/\d+([.,]\d+)*/g) ??
     [];
-  const [repeated, measured] = [numbersIn("README.md"), numbersIn("docs/reference/BENCHMARKS.md")];
+  const repeated = numbersIn("README.md");
+  const measured = numbersIn("docs/reference/BENCHMARKS.md");
   expect(repeated.length).toBeGreaterThanOrEqual(12);
   expect(repeated.filter((number) => !measured.includes(number))).toEqual([]);
 });
 
 test("each row names its profile, and says if it is simulated", () => {
-  const [simulated, real, own] = ["`economy`, simulated", "`economy`, on workerd", "`responsive`, own servers"];
+  const simulated = "`economy`, simulated";
+  const real = "`economy`, on workerd";
+  const own = "`responsive`, own servers";
   const settings = [simulated, real, simulated, simulated, real, real, simulated, own, own];
   expect(headlinesOf(RUN).rows.map((row) => row[3])).toEqual(settings);
 });

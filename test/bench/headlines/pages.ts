@@ -23,7 +23,8 @@ export function blockOf(run: Run, block: string): string {
 
 export function withBlocks(page: string, blocks: readonly string[], textOf: (block: string) => string): string {
   return blocks.reduce((text, block) => {
-    const [start, end] = [`<!-- measured: ${block} -->`, "<!-- end -->"];
+    const start = `<!-- measured: ${block} -->`;
+    const end = "<!-- end -->";
     const between = new RegExp(`${start}(?:(?!<!--)[^])*${end}`);
     if (!between.test(text)) throw new Error(`A page lacks ${start} or its ${end}. Restore both comments.`);
     return text.replace(between, () => [start, textOf(block), end].join("\n\n"));

@@ -53,11 +53,13 @@ export function headlinesOf(run: Run): Report {
 
 /** The README's table. Each row repeats one number of the headlines, and one of a peer. */
 export function summaryOf(run: Run): Pick<Report, "columns" | "rows"> {
-  const [fewest, most] = [Math.min(...RATES), Math.max(...RATES)];
+  const fewest = Math.min(...RATES);
+  const most = Math.max(...RATES);
   const median = (text: string): string => text.replace(/ \(.*\)/, "");
   const worst = (column: string): string => `${Math.max(...wrongShares(run, column)).toFixed(1)} %`;
   const usd = range(numbers(titled(run.visits, "Visitors"), steady(most), "with own Worker"), 0);
-  const [writes, proxied] = [titled(run.comparison, "writes"), titled(run.comparison, "proxied requests")];
+  const writes = titled(run.comparison, "writes");
+  const proxied = titled(run.comparison, "proxied requests");
   const rows = [
     [
       `Median time added to a visit, at ${perSecond(fewest)}, with cold starts (simulated)`,

@@ -28,7 +28,9 @@ hubs:
 `;
 
 const folder = mkdtempSync(join(tmpdir(), "mpreg-large-"));
-const [topology, sites, backup] = [join(folder, "federation.yaml"), join(folder, "sites.yaml"), join(folder, "backup")];
+const topology = join(folder, "federation.yaml");
+const sites = join(folder, "sites.yaml");
+const backup = join(folder, "backup");
 const rows: (string | number)[][] = [];
 const serviceOf = (i: number): string => `service-${Math.floor(i / PER_SERVICE)}`;
 const placeOf = (i: number) => ({ latitude: 30 + (i % 10), longitude: -80 - (i % 50) });
@@ -43,7 +45,8 @@ function cpuMs({ state }: LocalPlanet): number {
 }
 
 async function measure(planet: LocalPlanet, line: string, clusters = CLUSTERS): Promise<void> {
-  const [before, startedAt] = [cpuMs(planet), Date.now()];
+  const before = cpuMs(planet);
+  const startedAt = Date.now();
   const { code, stdout, stderr } = await planet.mpreg(...line.split(" "));
   invariant(code === 0, `mpreg ${line} succeeds: ${stderr}`);
   await until("all clusters", 120_000, async () => (await planet.registry(null)).clusters.total === clusters);
@@ -113,7 +116,8 @@ const services = [...Map.groupBy(range(0, DECLARED), serviceOf)].flatMap(([name,
 ]);
 writeFileSync(topology, TOPOLOGY);
 writeFileSync(sites, ["services:", ...services].join("\n"));
-const [first, second] = [await LocalPlanet.at(topology), await LocalPlanet.at(topology)];
+const first = await LocalPlanet.at(topology);
+const second = await LocalPlanet.at(topology);
 try {
   await first.start();
   await measure(first, `apply ${sites}`, DECLARED);

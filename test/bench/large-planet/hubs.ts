@@ -32,7 +32,9 @@ const PATIENCE_MS = 300_000;
 const WINDOW_MS = 27_000;
 const CHECK_TIMES = { intervalMs: 30_000, timeoutMs: 5_000 };
 /** Clusters for each region: in one round of registrations, between two measurements, and at most. */
-const [ROUND, STEP, MOST] = [20, 200, 2_000];
+const ROUND = 20;
+const STEP = 200;
+const MOST = 2_000;
 /** The rest of the cores is needed for the loss of a region. */
 const USABLE = 0.5;
 
@@ -85,7 +87,8 @@ class Run {
     await Promise.all(this.#servers.map((server) => once(server.listen(0, "127.0.0.1"), "listening")));
     const endsAt = performance.now() + withinMs;
     for (let each = 0; ;) {
-      const [from, before] = [each, this.#use().cpuMs];
+      const from = each;
+      const before = this.#use().cpuMs;
       do {
         for (const index of this.#regions.keys()) await this.#register(index, each);
         each += ROUND;

@@ -6,7 +6,8 @@ import { promisify } from "node:util";
 import { DEFAULT_TTL_MS } from "../../../client/timeouts.ts";
 
 const [id, ...endpoints] = process.argv.slice(2);
-let [rate, revision] = [0, 0];
+let rate = 0;
+let revision = 0;
 let token: number | null = null;
 
 function etcdctl(...words: string[]): AsyncIterable<string> {

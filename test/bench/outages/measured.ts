@@ -28,7 +28,8 @@ function cellOf(made: readonly Made[], from: number, kills: readonly Kill[]): st
   const slowest = Math.max(0, ...made.filter(({ fault }) => fault === null).map(({ at, endedAt }) => endedAt - at));
   const waits = `slowest ${seconds(slowest)}`;
   if (failed.length === 0) return `none fails, ${waits}`;
-  const [first, last] = [Math.min(...failed.map(({ at }) => at)), Math.max(...failed.map(({ at }) => at))];
+  const first = Math.min(...failed.map(({ at }) => at));
+  const last = Math.max(...failed.map(({ at }) => at));
   return `${failed.length} of ${made.length} fail, from ${seconds(first - from)} to ${seconds(last - from)}, ${waits}`;
 }
 

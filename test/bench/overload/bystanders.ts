@@ -62,12 +62,14 @@ export class Bystanders {
   /** Runs `load`, and reports what happened to the bystanders meanwhile. */
   async during<T>(load: () => Promise<T>): Promise<[T, Harm]> {
     const before = await this.#counters();
-    const [cluster, lease] = [`doomed-${++this.#deaths}`, await this.#grant()];
+    const cluster = `doomed-${++this.#deaths}`;
+    const lease = await this.#grant();
     await this.#register(cluster, TTL_MS);
     const start = performance.now();
     const outcomes: (number | null)[] = [];
     const asking = this.#every(ASK_EVERY_MS, async () => void outcomes.push(await this.askOnce(outcomes.length)));
-    let [isOver, deadFoundAfterMs] = [false, null as number | null];
+    let isOver = false;
+    let deadFoundAfterMs = null as number | null;
     const watching = (async (): Promise<void> => {
       for (; !isOver && deadFoundAfterMs === null; await sleep(ASK_EVERY_MS))
         if (await this.#areFoundDead(cluster, lease).catch(() => false)) deadFoundAfterMs = performance.now() - start;

@@ -28,7 +28,8 @@ const MOST_BEHIND_MS = 100;
 /** Returns the requests per second that clients get answered if each waits for its answer. */
 export async function capacityOf(attempt: Attempt, seconds: number, clients = 64): Promise<number> {
   const start = performance.now();
-  let [sent, served] = [0, 0];
+  let sent = 0;
+  let served = 0;
   const client = async (): Promise<void> => {
     while (performance.now() - start < 1_000 * seconds) if (isServed(await attempt(sent++, PATIENCE_MS))) served += 1;
   };

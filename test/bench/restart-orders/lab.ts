@@ -31,7 +31,8 @@ export class Lab {
     const elected = await retried(() => this.#elect(leader));
     // The leader takes the role of node 1.
     const nodeOf = (role: number): number => (role === leader ? elected : role === elected ? leader : role);
-    let [key, token] = ["", 0];
+    let key = "";
+    let token = 0;
     for (const { node, by } of down) {
       // The nodes that are already down miss this write.
       if (this.#running.size > this.#nodes.length / 2) {
@@ -46,7 +47,8 @@ export class Lab {
       spawnedAt = performance.now();
       await this.#start(nodeOf(node));
     }
-    const [upAt, back] = [performance.now(), [...this.#running.keys()]];
+    const upAt = performance.now();
+    const back = [...this.#running.keys()];
     const writes = back.map((node) => retried(() => system.put(node, crypto.randomUUID()), GIVES_UP_AFTER_MS));
     const tokens = await Promise.all(writes).catch(() => null);
     if (!tokens) return { ms: null, isUnsafe: false };

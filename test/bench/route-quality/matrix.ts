@@ -128,7 +128,8 @@ function parseGraphml(text: string): Matrix {
   const nodes = elements(text, "node").map(({ has, inner }) => {
     const data = new Map(elements(inner, "data").map((item) => [keys.get(item.has("key")), item.inner.trim()]));
     const first = (...names: string[]): string | undefined => names.map((name) => data.get(name)).find(Boolean);
-    const [latitude, longitude] = [Number(first("latitude", "lat")), Number(first("longitude", "lon", "lng"))];
+    const latitude = Number(first("latitude", "lat"));
+    const longitude = Number(first("longitude", "lon", "lng"));
     return { id: has("id"), name: first("label", "name") ?? has("id"), latitude, longitude };
   });
   const isPlaced = ({ latitude, longitude }: Place): boolean => Math.abs(latitude) <= 90 && Math.abs(longitude) <= 180;
@@ -195,7 +196,8 @@ export function withOutposts(matrix: Matrix, outposts: readonly Place[]): Matrix
     return { at, ms: (FIBRE_DETOUR * kmBetween(place, matrix.places[at] as Place)) / KM_PER_ROUND_TRIP_MS };
   });
   return matrixOf(places, (from, to) => {
-    const [a, b] = [entries[from], entries[to]];
+    const a = entries[from];
+    const b = entries[to];
     if (!a || !b || kmBetween(places[from] as Place, places[to] as Place) === 0) return LOCAL_MS;
     return a.ms + msBetween(matrix, a.at, b.at) + b.ms;
   });

@@ -70,7 +70,8 @@ export class Network {
 
   /** The round trip of a request that travels the whole way, without jitter. */
   roundTripMs(source: number, destination: number): number {
-    const [from, to] = [this.#parties.get(source), this.#parties.get(destination)];
+    const from = this.#parties.get(source);
+    const to = this.#parties.get(destination);
     if (!from || !to) return 0;
     const slowed = this.#slowed.get(pathOf(from.place, to.place)) ?? 0;
     return msBetween(this.#matrix, from.place, to.place) + slowed + (from.extraMs ?? 0);

@@ -13,13 +13,15 @@ export const KM_PER_ROUND_TRIP_MS = 100;
 
 /** The angle comes from the chord between two unit vectors. Routing has its own formula, which the judge must not share. */
 export function kmBetween(a: Position, b: Position): number {
-  const [from, to] = [unitVector(a), unitVector(b)];
+  const from = unitVector(a);
+  const to = unitVector(b);
   const chord = Math.hypot(from[0] - to[0], from[1] - to[1], from[2] - to[2]);
   return 2 * EARTH_RADIUS_KM * Math.asin(Math.min(1, chord / 2));
 }
 
 function unitVector({ latitude, longitude }: Position): [number, number, number] {
-  const [north, east] = [(latitude * Math.PI) / 180, (longitude * Math.PI) / 180];
+  const north = (latitude * Math.PI) / 180;
+  const east = (longitude * Math.PI) / 180;
   return [Math.cos(north) * Math.cos(east), Math.cos(north) * Math.sin(east), Math.sin(north)];
 }
 

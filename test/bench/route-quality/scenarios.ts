@@ -167,7 +167,9 @@ const slowPath: Scenario = {
   setting: (job) => ({ behaviour: atOnce, callers: callersOf(job, 6, BOTH_PROXIES) }),
   async play(stage, begin) {
     const traffic = begin(BUSY_SERVICES);
-    const [slowAt, healAt, endAt] = [120 * SECOND, 220 * SECOND, 370 * SECOND];
+    const slowAt = 120 * SECOND;
+    const healAt = 220 * SECOND;
+    const endAt = 370 * SECOND;
     await traffic.sleepUntil(slowAt);
     const before = answersOf(traffic.trips(slowAt - 30 * SECOND).flat());
     const paths = traffic.questions.map((questions) => busiestPath(stage.job, questions, before));
@@ -208,7 +210,8 @@ const jitter: Scenario = {
   async play(stage, begin) {
     const traffic = begin(MANY_SERVICES);
     const { job } = stage;
-    const [watchAt, endAt] = [3 * MINUTE, 5 * MINUTE];
+    const watchAt = 3 * MINUTE;
+    const endAt = 5 * MINUTE;
     const own = traffic.questions.flat();
     // Without a sticky key, the product spreads requests over equal clusters on purpose.
     const rounds: Answers[] = [];

@@ -26,7 +26,8 @@ const START_WITHIN_MS = 120_000;
 export async function measureHeap(size: Size): Promise<Omit<Report, "machine">[]> {
   const directory = await mkdtemp(join(tmpdir(), "mpreg-scale-"));
   const ports = await reservePorts();
-  const [port, inspector] = [ports.first, ports.first + 1];
+  const port = ports.first;
+  const inspector = ports.first + 1;
   const config = await configure(directory, port);
   const args = ["serve", "--control-fd=3", `--inspector-addr=127.0.0.1:${inspector}`, config, "config"];
   const runtime = await startRuntime({ file: workerdBinary(), args, cwd: directory }, {}, console.error, {});

@@ -11,7 +11,8 @@ const clusters = Array.from({ length: 100 }, (_, i) => clusterOf(199 * i, { lati
 test("an ordinary record takes 1,400 bytes, or slightly more", () => {
   let bytes = 0;
   for (const cluster of clusters) {
-    const [key, body] = [recordKeys.cluster(cluster.clusterId), publishedBy("local-1", "eu-west", cluster, NOW)];
+    const key = recordKeys.cluster(cluster.clusterId);
+    const body = publishedBy("local-1", "eu-west", cluster, NOW);
     bytes += rumor.size(
       { origin: "local-1", seq: NOW, key, priority: "normal", expiresAt: null, body },
       NEWEST_VERSION,

@@ -52,7 +52,8 @@ export function clusterOf(
   checkedAt = "http://127.0.0.1:9",
 ): ClusterRegistration {
   const clusterId = idOf(number);
-  const [team = "", zone = ""] = [TEAMS[number % TEAMS.length], ZONES[number % ZONES.length]];
+  const team = TEAMS[number % TEAMS.length] ?? "";
+  const zone = ZONES[number % ZONES.length] ?? "";
   // The clusters of one deployment run the same build.
   const build = Math.floor(number / 10);
   return {

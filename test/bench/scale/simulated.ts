@@ -127,7 +127,8 @@ class Phases {
 
   during<T>(phase: string, run: () => T): T {
     const world = this.#world;
-    const [began, cpuBefore] = [world.elapsed, cpuMs()];
+    const began = world.elapsed;
+    const cpuBefore = cpuMs();
     this.#meter.reset();
     const result = run();
     const seconds = (world.elapsed - began) / 1_000;

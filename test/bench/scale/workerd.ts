@@ -28,7 +28,8 @@ import { type Report, span } from "../table.ts";
 import { Inspector, liveBytesAt } from "./inspector.ts";
 import { bodyOf, clusterOf, HEARTBEAT_MS, idOf, SERVICES, SHAPES, type Size, serviceOf } from "./population.ts";
 
-const [FULL, REST] = ["eu-west", "us-east"];
+const FULL = "eu-west";
+const REST = "us-east";
 const PATIENCE_MS = 300_000;
 /** Longer than the run, because heartbeats are sent in one of its phases only. */
 const TTL_MS = 3_600_000;
@@ -79,9 +80,11 @@ export async function runRegion(size: Size): Promise<Omit<Report, "machine">[]> 
 
 async function* measure(planet: LocalPlanet, size: Size, inspector: number): AsyncIterable<string[]> {
   const { regions, locals, each, shape = "ordinary", snapshot } = size;
-  const [own, all] = [locals * each, regions * locals * each];
+  const own = locals * each;
+  const all = regions * locals * each;
   const cpuMs = (): number => processUse([planet.region(FULL).pid]).cpuMs;
-  const [inspected, wake] = [`ws://127.0.0.1:${inspector}/edge`, () => ask(planet, FULL, "/api/services?limit=1")];
+  const inspected = `ws://127.0.0.1:${inspector}/edge`;
+  const wake = () => ask(planet, FULL, "/api/services?limit=1");
   const heap = async (file?: string): Promise<string> => inMiB(await liveBytesAt(inspected, wake, file));
   /** Returns the highest reading until every hub has all clusters and the edge has routed to all services. */
   const peakOfRestart = async (read: (inspector: Inspector) => Promise<number>): Promise<string> => {

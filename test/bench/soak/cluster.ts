@@ -90,7 +90,8 @@ async function digestOf(request: IncomingMessage): Promise<string> {
 
 async function sendBytes(request: IncomingMessage, answer: ServerResponse, size: number): Promise<void> {
   const [, from = "0", to = String(size - 1)] = /^bytes=(\d+)-(\d+)$/.exec(request.headers.range ?? "") ?? [];
-  const [first, last] = [Number(from), Number(to)];
+  const first = Number(from);
+  const last = Number(to);
   const headers = { "content-length": last - first + 1, "accept-ranges": "bytes" };
   if (request.headers.range) answer.writeHead(206, { ...headers, "content-range": `bytes ${first}-${last}/${size}` });
   else answer.writeHead(200, headers);

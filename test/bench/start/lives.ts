@@ -71,7 +71,8 @@ export async function measureLives({ against, clusters, isQuick, isReadmeOnly }:
     add(forwarder, ALL);
     const builds: [string, Caller][][] = [];
     for (const build of await lab.builds(against)) {
-      const [hubs, callers] = [await startHubs(lab, build, clusters), await callersOf(build)];
+      const hubs = await startHubs(lab, build, clusters);
+      const callers = await callersOf(build);
       const wanted = Object.entries({ ...OF_README, ...(isReadmeOnly || build.suffix ? {} : OF_OTHERS) });
       builds.push(wanted.map(([name, paces]) => [name, add(callers[name as CallerName], paces, hubs)]));
     }

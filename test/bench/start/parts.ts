@@ -61,12 +61,10 @@ export function cpuTimesOf({ builds, forwarder }: Lives): CpuTimes {
  * a call. The rest of a steady visit belongs to the visit itself. The parts therefore add up to the measured sums.
  */
 function roleTimesOf({ starts, first, awaitedMs, later }: Life, flagCallMs: DurationMs = 0): RoleTimes {
-  const [once, quiet, steady, busy] = [
-    eachVisit(first),
-    eachVisit(later.quiet),
-    eachVisit(later.steady),
-    eachVisit(later.busy),
-  ];
+  const once = eachVisit(first);
+  const quiet = eachVisit(later.quiet);
+  const steady = eachVisit(later.steady);
+  const busy = eachVisit(later.busy);
   const flagsMs = ({ boundCalls }: Work): DurationMs => Math.max(0, boundCalls - 1) * flagCallMs;
   const restMs = (work: Work): DurationMs => work.ownMs - flagsMs(work);
   const slope = (restMs(quiet) - restMs(steady)) / (quiet.hubCalls - steady.hubCalls);

@@ -101,7 +101,8 @@ export function resultOf(run: Run, plan: Plan, outcomes: Outcome[], tripMs: Trip
   const all = outcomes.filter((it) => !it.isNeighbour);
   const neighbours = outcomes.filter((it) => it.isNeighbour && isDuring(it.at));
   const during = between(all, 0, EVENT_MS);
-  const [fastest, nearest] = [ideal(plan, tripMs, 0), ideal(plan, tripMs, HARM_MS)];
+  const fastest = ideal(plan, tripMs, 0);
+  const nearest = ideal(plan, tripMs, HARM_MS);
   const isHarmed: Test = (it) => it.failure !== null || it.tookMs > it.workMs + tripMs(it.home, it.home) + HARM_MS;
   const compared =
     (best: Outcome[], test: Test) =>
@@ -109,7 +110,8 @@ export function resultOf(run: Run, plan: Plan, outcomes: Outcome[], tripMs: Trip
       share(between(all, from, ms), test),
       share(between(best, from, ms), test),
     ];
-  const [harmed, travelled] = [compared(fastest, isHarmed), compared(nearest, hasTravelled)];
+  const harmed = compared(fastest, isHarmed);
+  const travelled = compared(nearest, hasTravelled);
   const lastS = (from: DurationMs, to: DurationMs, isOff: (at: DurationMs) => boolean): number =>
     ((steps(from, to, WINDOW_MS).findLastIndex(isOff) + 1) * WINDOW_MS) / 1_000;
   const isUnsettled = (at: DurationMs): boolean =>

@@ -16,7 +16,9 @@ const NAMES = {
   calls: "the calls in one request",
   billed: "the billed time of a call to a hub",
 };
-const [HOLDS, DIFFERS, UNKNOWN] = ["as assumed", "NOT as assumed", "unknown"];
+const HOLDS = "as assumed";
+const DIFFERS = "NOT as assumed";
+const UNKNOWN = "unknown";
 
 async function trial(change: (cloudflare: Cloudflare) => void, file = "film.mp4", fileHeaders = {}) {
   const directory = await mkdtemp(join(tmpdir(), "mpreg-facts-"));
@@ -40,7 +42,8 @@ async function trial(change: (cloudflare: Cloudflare) => void, file = "film.mp4"
       Object.entries(NAMES).map(([key, name]) => [key, new RegExp(`^${name}: ${pattern}`, "m").exec(ended.out)?.[1]]),
     );
   expect(cloudflare.unknownCalls).toEqual([]);
-  const [verdicts, measured] = [part("(.*)"), part(".*\n  assumed: .*\n  measured: (.*)")];
+  const verdicts = part("(.*)");
+  const measured = part(".*\n  assumed: .*\n  measured: (.*)");
   return { ...ended, verdicts, measured, run, left: () => [...cloudflare.scripts.keys()] };
 }
 

@@ -57,7 +57,8 @@ const cacheBehindBinding: Fact = {
       }
       return { found: found.filter(Boolean).length, reads: found.length };
     };
-    const [bound, direct] = [await share("bound"), await share("front")];
+    const bound = await share("bound");
+    const direct = await share("front");
     if (bound.reads < CACHE_READS / 2) throw new Error("most reads reached another data centre than the write");
     return {
       holds: bound.found > bound.reads / 2,
@@ -89,7 +90,9 @@ const ranges: Fact = {
       (await probes.ask("fetchFile", { way, method, ...(method === "GET" && { range: RANGE }) })).result;
     // The plain request comes first, so that the others could find the file in the cache.
     const plain = await ask("plain");
-    const [range, head, documented] = [await ask("ours"), await ask("ours", "HEAD"), await ask("no-store")];
+    const range = await ask("ours");
+    const head = await ask("ours", "HEAD");
+    const documented = await ask("no-store");
     const text = Object.entries({ Range: range, HEAD: head, "with no-store": documented, "without settings": plain })
       .map(([name, { status, cache }]) => `${name}: ${status} ${cache ?? "without cf-cache-status"}`)
       .join(", ");
@@ -134,20 +137,23 @@ const billedTime: Fact = {
     const day = new Date().toISOString().slice(0, 10);
     const calls = HUB_CALLS.requests * HUB_CALLS.each;
     const call = async (way: "ask" | "fetch"): Promise<{ object: string; tookMs: DurationMs }> => {
-      let [object, tookMs] = ["", 0];
+      let object = "";
+      let tookMs = 0;
       for (let i = 0; i < HUB_CALLS.requests; i++) {
         const { result } = await probes.ask("callHub", { way, calls: HUB_CALLS.each });
         [object, tookMs] = [result.object, tookMs + result.tookMs];
       }
       return { object, tookMs };
     };
-    const [asked, fetched] = [await call("ask"), await call("fetch")];
+    const asked = await call("ask");
+    const fetched = await call("fetch");
     const all = await api.list<{ id: string; script?: string }>(`${path}/workers/durable_objects/namespaces`);
     const namespace = all.find(({ script }) => script === probes.front)?.id;
     if (!namespace) throw new Error(`Cloudflare lists no namespace of objects for ${probes.front}`);
 
     // The figures arrive minutes later, and in parts. They count once two readings agree.
-    let [before, reason] = ["", ""];
+    let before = "";
+    let reason = "";
     for (let poll = 0; poll < ANALYTICS.polls; poll++) {
       await clock.pause(ANALYTICS.pauseMs);
       const billed = await probes.analytics<Billed>(BILLED, { account, namespace, day }).catch((error: Error) => error);
@@ -229,7 +235,9 @@ const callsInRequest: Fact = {
   async measure({ probes }) {
     const calls = 2 * DOCUMENTED_INVOCATIONS;
     const count = async (atOnce: boolean) => (await probes.ask("callBound", { calls, atOnce })).result;
-    const [inTurn, again, atOnce] = [await count(false), await count(false), await count(true)];
+    const inTurn = await count(false);
+    const again = await count(false);
+    const atOnce = await count(true);
     if (inTurn.passed !== again.passed || inTurn.passed === 0)
       throw new Error(`${inTurn.passed} and then ${again.passed} calls passed (${inTurn.error ?? again.error})`);
     // Cloudflare does not say whether the first Worker counts.

@@ -113,7 +113,8 @@ async function routing(api: Recorder): Promise<void> {
 }
 
 async function dns(api: Recorder): Promise<void> {
-  const [name, from] = ["checkout.nearest.mpreg", "Lyon"];
+  const name = "checkout.nearest.mpreg";
+  const from = "Lyon";
   await api.call("getDnsEndpoints", { name, from });
   await api.call("getDnsQuery", { name, type: "SRV", from });
   await api.call("postDnsQuery", { from }, Buffer.from(encode({ questions: [{ name, type: "A" }] })).toString("hex"));
@@ -232,7 +233,8 @@ async function notifications(api: Recorder, declaration: object): Promise<void> 
 }
 
 async function dnsRecords(api: Recorder, url: string): Promise<void> {
-  const [namespace, host] = ["files", "files.shop.example"];
+  const namespace = "files";
+  const host = "files.shop.example";
   const declaration = {
     namespace,
     dns: { provider: "webhook", url, secret: btoa("a secret of 24 bytes or more") },

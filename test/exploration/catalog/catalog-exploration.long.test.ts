@@ -17,7 +17,9 @@ test("REG-15: long histories of three namespaces keep the promise", () => {
   expect(findWrongHistory(1, 2_000)).toBeNull();
 }, 120_000);
 
-const [A, B, C] = [0, 1, 2];
+const A = 0;
+const B = 1;
+const C = 2;
 const ask = (hub: number, namespace: string, kind: Ask["kind"], byInstance?: Ask["byInstance"]): Step => ({
   hub,
   ask: { namespace, kind, byInstance },

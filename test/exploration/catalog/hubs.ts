@@ -119,7 +119,8 @@ class Hubs {
   }
 
   #deliver(from: number, to: number, only?: number): boolean {
-    const [sender, receiver] = [this.#all[from], this.#all[to]] as [Registry, Registry];
+    const sender = this.#all[from] as Registry;
+    const receiver = this.#all[to] as Registry;
     const applied = HUBS.filter((origin, index) => {
       const rumor = index === to || index !== (only ?? index) ? undefined : sender.storeFor(null).newest(origin, KEY);
       return rumor && receiver.storeFor(null).apply(rumor, HUBS[from] as string, this.#now) === "applied";

@@ -30,7 +30,8 @@ function draw(random: Random): Step[] {
     const hub = random.below(3);
     const other = (): number => (hub + 1 + random.below(2)) % 3;
     if (random.float() < deliveries) return { hub, from: other(), origin: random.below(3) > 0 ? other() : undefined };
-    const [kind = "register", namespace = "shop"] = [random.pick(kinds), random.pick(namespaces)];
+    const kind = random.pick(kinds) ?? "register";
+    const namespace = random.pick(namespaces) ?? "shop";
     const byInstance = random.pick([undefined, undefined, "first", "last"] as const);
     return { hub, ask: { kind, namespace, byInstance: kind.endsWith("window") ? undefined : byInstance } };
   });

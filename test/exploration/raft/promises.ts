@@ -136,7 +136,8 @@ function matching({ entries }: Replicas, replicas: readonly ReplicaState[], brok
   for (const [place, one] of replicas.entries()) {
     for (const other of replicas.slice(place + 1)) {
       if (one.view.logNumber === other.view.logNumber) continue;
-      const [a, b] = [one.view.log, other.view.log];
+      const a = one.view.log;
+      const b = other.view.log;
       let agreed = Math.min(a.length, b.length);
       while (agreed > 0 && entries.at(a[agreed - 1] as number).term !== entries.at(b[agreed - 1] as number).term)
         agreed--;

@@ -173,7 +173,8 @@ export class Replicas {
 
   /** Raft figure 2: terms go up, a vote stands, what is committed stays. */
   #regress(before: ReplicaState, after: ReplicaState, restarted: boolean): string[] {
-    const [was, is] = [before.view, after.view];
+    const was = before.view;
+    const is = after.view;
     const broken: string[] = [];
     if (is.term < was.term) broken.push(`the term of ${before.self} goes from ${was.term} to ${is.term}`);
     if (is.term === was.term && was.votedFor !== null && is.votedFor !== was.votedFor)

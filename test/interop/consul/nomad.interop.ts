@@ -20,7 +20,9 @@ describeWith(["nomad", "setpriv"], "Nomad", () => {
   test("places a job with a service, which follows the node's maintenance and leaves with the job", async () => {
     const { api, port: consulPort, ...agent } = await stage.agent("node-1", "us-east");
     const { port } = await stage.service("backend");
-    const [http, rpc, serf] = [await freePort(), await freePort(), await freePort()];
+    const http = await freePort();
+    const rpc = await freePort();
+    const serf = await freePort();
     const config = {
       data_dir: join(stage.folder, "nomad"),
       bind_addr: "127.0.0.1",

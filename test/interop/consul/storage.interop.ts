@@ -56,7 +56,8 @@ describeWith(["vault"], "Vault", () => {
   let token = "";
 
   async function startServer(name: string): Promise<Server> {
-    const [port, clusterPort] = [await freePort(), await freePort()];
+    const port = await freePort();
+    const clusterPort = await freePort();
     const config = {
       storage: { consul: { address: `127.0.0.1:${agent.port}` } },
       listener: {

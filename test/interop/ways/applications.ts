@@ -194,7 +194,8 @@ const registry: Application = {
   },
   async use({ lab, site, name }) {
     const layer = gzipSync(randomBytes(3e6), { level: 0 });
-    const [image, copy] = [`docker://${site.host}/${name}`, ["skopeo", "--insecure-policy", "copy"]];
+    const image = `docker://${site.host}/${name}`;
+    const copy = ["skopeo", "--insecure-policy", "copy"];
     await lab.run(...copy, "--dest-tls-verify=false", `tarball:${lab.workspace.write(`${name}.tgz`, layer)}`, image);
     await lab.run(...copy, "--src-tls-verify=false", image, `dir:${name}`);
     expect(read(lab, `${name}/${sha256(layer)}`).equals(layer)).toBe(true);

@@ -14,7 +14,8 @@ export interface WrongClock {
 /** Keeps its files below `parent`, which the caller removes. */
 export function wrongClock(parent: string): WrongClock {
   const directory = mkdtempSync(join(parent, "clock-"));
-  const [library, file] = [join(directory, "wrong-clock.so"), join(directory, "seconds")];
+  const library = join(directory, "wrong-clock.so");
+  const file = join(directory, "seconds");
   execFileSync("cc", ["-shared", "-fPIC", "-o", library, join(import.meta.dirname, "wrong-clock.c")]);
   const passOn = `--import=${pathToFileURL(join(import.meta.dirname, "pass-on.ts"))}`;
   return {

@@ -169,7 +169,8 @@ export class Demand {
 
   #delay({ id }: Region, to: string): DurationMs {
     const at = (region: string) => this.#world.hubs.find(({ identity }) => identity.region === region)?.identity;
-    const [here, there] = [at(id), at(to)];
+    const here = at(id);
+    const there = at(to);
     return here && there ? planetDelay(here, there) : 0;
   }
 

@@ -34,7 +34,9 @@ function onPlatform(world: World, hub: SimHub, lateMs: DurationMs, fire: Fire): 
   const { clock } = world;
   const { restMs } = hub.config.network;
   const isInUse = (): boolean => hub.ownTimers === lent;
-  let [alarms, timeouts, missedAt] = [0, 0, Infinity];
+  let alarms = 0;
+  let timeouts = 0;
+  let missedAt = Infinity;
   const setAlarm = (at: number): void => {
     const number = ++alarms;
     const dueAt = clock.now + Math.max(0, at - world.hubNow(hub));

@@ -116,7 +116,8 @@ export class Decisions {
 
   /** No visitor gets a stopped or replaced version while another is available. */
   judgeVisit(sender: string, { server, version }: Offer, offers: readonly Offer[], fetchedAt: Millis): void {
-    const [drain, verdict] = [this.closed.get(server), this.closed.get(version)];
+    const drain = this.closed.get(server);
+    const verdict = this.closed.get(version);
     const event = `${sender} sent a visitor to ${server}`;
     if (drain && drain.since < fetchedAt) throw new Violation("drain-stands", `${event}, which is drained`);
     const better = offers.find((each) => each.isAvailable && !this.closed.has(each.version));

@@ -120,7 +120,8 @@ export class Operator {
   }
 
   *#work(theatre: Theatre): Script {
-    const [world, random] = [this.#world, this.#random];
+    const world = this.#world;
+    const random = this.#random;
     const actions = this.#actions(theatre);
     // As with faults, each seed has its own subset, so that the same few actions meet often.
     const drawn = [...ALL_ACTIONS.filter(() => random.below(2) === 0), "promote", "canary"];

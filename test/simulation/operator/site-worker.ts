@@ -96,7 +96,8 @@ export class SiteWorker {
 
   /** Returns null if the request went nowhere. */
   #visit(application: Application): TrafficRow | null {
-    const [world, catalog] = [this.#world, this.#catalog];
+    const world = this.#world;
+    const catalog = this.#catalog;
     const site = catalog?.siteOf(this.#hostOf(application, catalog));
     if (!catalog || !site?.service) return null;
     const { service } = site;

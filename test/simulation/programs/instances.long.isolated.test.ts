@@ -199,7 +199,9 @@ test.each(["SIGTERM", "SIGKILL"])("a standby takes over without a gap if only th
   world.answerCheck = () => ({ after: 5, outcome: { kind: "answered", status: 200, latencyMs: 5 } });
   return onVirtualTime(world, "responsive", 120_000, async (internet, _, loop) => {
     new Machines(world, loop, internet);
-    const [edge, old, next] = [internet.edges[0] as string, new Release(0), new Release(1)];
+    const edge = internet.edges[0] as string;
+    const old = new Release(0);
+    const next = new Release(1);
     const read = async (): Promise<unknown> => (await internet.run("client", edge, () => fetch(edge + PATH))).json();
     for (const release of [old, next]) {
       void internet.run(release.url, edge, () => release.run(() => release.asAgent([edge])));
@@ -232,7 +234,8 @@ test.each([
       await sleep(7_000 + 170 * count);
       return release;
     };
-    const [older, newer] = [await start(), await start()];
+    const older = await start();
+    const newer = await start();
     for (const expected of [newer, newer, newer, older]) {
       // Flap damping delays the recovery of a client that crashes more than once a minute.
       if (kind === "asClient" && signal === "SIGKILL") await sleep(30_000);
@@ -252,7 +255,9 @@ test.each([1_000, 8_000])("close() hands over without a gap after %i ms, and is 
   const world = new World({ seed: 1, topology: federation(4, "responsive", 3), kind: realHubs });
   return onVirtualTime(world, "responsive", 120_000, async (internet, _, loop) => {
     new Machines(world, loop, internet);
-    const [edge, old, next] = [internet.edges[0] as string, new Release(0), new Release(1)];
+    const edge = internet.edges[0] as string;
+    const old = new Release(0);
+    const next = new Release(1);
     const read = async (): Promise<unknown> => (await internet.run("client", edge, () => fetch(edge + PATH))).json();
     for (const release of [old, next]) {
       const own = release === old ? edge : (internet.edges.at(-1) as string);
@@ -314,7 +319,8 @@ test("AGENT-2: a cluster that only its own region reaches returns with that regi
   });
   return onVirtualTime(world, "responsive", 120_000, async (internet, _, loop) => {
     const machines = new Machines(world, loop, internet);
-    const [edge, release] = [internet.edges[0] as string, new Release(0)];
+    const edge = internet.edges[0] as string;
+    const release = new Release(0);
     const read = async (): Promise<unknown> => (await internet.run("client", edge, () => fetch(edge + PATH))).json();
     void internet.run(release.url, edge, () =>
       release.run(() => release.asAgent(internet.edges, { check: release.url })),

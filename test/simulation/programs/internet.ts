@@ -81,7 +81,8 @@ export class Internet {
   }
 
   async #fetch(url: string, { signal, ...init }: RequestInit): Promise<Response> {
-    const [from, to] = [this.#running.getStore(), this.#hosts.get(new URL(url).origin)];
+    const from = this.#running.getStore();
+    const to = this.#hosts.get(new URL(url).origin);
     if (!from || !to) throw new Error(`${url} is not in this world, or its caller is not`);
     signal?.throwIfAborted();
     const aborted = new Promise<never>((_, reject) => signal?.addEventListener("abort", () => reject(signal.reason)));

@@ -25,7 +25,8 @@ for (const [how, lose] of Object.entries(LOSSES))
           const seed = Number(process.env.SEED ?? 0) * 9 + 3 * lost + home + 1;
           const world = new World({ seed, topology: federation(4, "economy", 3), kind: realHubs });
           await onVirtualTime(world, "economy", 300_000, (internet) => {
-            const [own, failing] = [internet.edges[home], internet.edges[lost]] as [string, string];
+            const own = internet.edges[home] as string;
+            const failing = internet.edges[lost] as string;
             const edges = knows === "one edge" ? [own] : [...new Set([own, ...internet.edges])];
             return internet.run("holder", own, async () => {
               const kept = connect({ edges }).lock("job", async ({ signal }) => {

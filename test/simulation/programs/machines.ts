@@ -62,7 +62,8 @@ export class Machines {
     const open = (url: string): EventTarget => this.#open(new URL(url));
     loop.replace(globalThis, {
       setTimeout: (run: () => void, ms: number) => {
-        const [process, bound] = [running.getStore(), AsyncLocalStorage.bind(run)];
+        const process = running.getStore();
+        const bound = AsyncLocalStorage.bind(run);
         return later(() => (process ? process.deliver(bound) : run()), ms);
       },
       fetch: (url: string, init: RequestInit) => {
@@ -88,7 +89,8 @@ export class Machines {
     const process = running.getStore() as Process;
     const near = this.#internet.hubAt(`http://${host}`);
     const hub = this.#world.hub(pathname.split("/")[2] ?? "") ?? near;
-    const [socket, agent] = [new EventTarget(), ++this.#lastAgent];
+    const socket = new EventTarget();
+    const agent = ++this.#lastAgent;
     const emit = (type: string, fields: object = {}): void =>
       clock.after(ONE_WAY_MS, () =>
         process.deliver(() => socket.dispatchEvent(Object.assign(new Event(type), fields))),

@@ -90,7 +90,8 @@ function silentEdges({ edges, silent }: Internet): Fault {
   return {
     name: "silent-edges",
     strike: (theatre) => {
-      const [at, length] = [theatre.random.below(edges.length), 1 + theatre.random.below(edges.length)];
+      const at = theatre.random.below(edges.length);
+      const length = 1 + theatre.random.below(edges.length);
       const paths = Array.from({ length }, (_, i) => `${nameOf(at)} ${edges[(at + i) % edges.length]}`);
       theatre.world.note(nameOf(at), "loses edges", length);
       for (const path of paths) silent.add(path);

@@ -84,7 +84,8 @@ export class SingleActive {
 
   /** Each member has an edge that stays with it, also in a partition, and a site Worker behind that edge. */
   begin(): void {
-    const [world, random] = [this.#world, this.#random];
+    const world = this.#world;
+    const random = this.#random;
     const send = (lease: Lease, edge: Edge): void => this.#request(lease, edge);
     for (const hub of this.#members) {
       const edge = new Edge(`edge-${hub.id}`, world, atHubs(world, [hub], random), send);

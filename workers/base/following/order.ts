@@ -34,7 +34,8 @@ export function timeBetween(held: Stamp, next: Stamp, now: Millis): DurationMs {
 
 /** Whether a hub's own answer wins although it knows less than `held`, because no current hub lags that long. */
 export function outlasts(answer: Stamp, held: Stamp, lagMs: DurationMs = LAG_MS): boolean {
-  const [byIsolates, byHubs] = [answer.askedAt - held.askedAt, byHubsOf(held, answer)];
+  const byIsolates = answer.askedAt - held.askedAt;
+  const byHubs = byHubsOf(held, answer);
   if (answer.progress?.is_current === false) return false;
   if (byHubs === null) return byIsolates >= lagMs;
   // The answer is the later one in any case, so a negative time only shows a wrong clock.
@@ -53,6 +54,7 @@ export function leadOf(held: Progress | undefined, next: Progress | undefined): 
 }
 
 function byHubsOf(held: Stamp, next: Stamp): DurationMs | null {
-  const [from, to] = [held.progress?.at, next.progress?.at];
+  const from = held.progress?.at;
+  const to = next.progress?.at;
   return from === undefined || to === undefined ? null : to - from;
 }

@@ -26,7 +26,8 @@ export function networkPosition({ cf, forwarded, region }: NetworkHints, findPla
 
 /** Parses numbers or numeric strings. Returns null unless both are in range. */
 export function coordinatesOf(latitude: unknown, longitude: unknown): Coordinates | null {
-  const [lat, lon] = [numberOf(latitude), numberOf(longitude)];
+  const lat = numberOf(latitude);
+  const lon = numberOf(longitude);
   return Math.abs(lat) <= 90 && Math.abs(lon) <= 180 ? { latitude: lat, longitude: lon } : null;
 }
 

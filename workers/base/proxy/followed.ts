@@ -30,7 +30,8 @@ async function pump(
   mostBytes: number,
   ended: (end: BodyEnd) => void,
 ): Promise<void> {
-  const [reader, writer] = [from.getReader(), to.getWriter()];
+  const reader = from.getReader();
+  const writer = to.getWriter();
   /** Null while the client is the one who holds the body up. */
   let readingSince: number | null = null;
   let hasEnded = false;

@@ -4,7 +4,8 @@ const LEAST_SECONDS = 10;
 
 /** uPlot would extend the axis of a single sample by a thousand days. */
 export function timeRange(times: ArrayLike<number>): [number, number] | [null, null] {
-  const [first, last] = [times[0], times[times.length - 1]];
+  const first = times[0];
+  const last = times[times.length - 1];
   return first === undefined || last === undefined ? [null, null] : [Math.min(first, last - LEAST_SECONDS), last];
 }
 

@@ -70,7 +70,8 @@ export function renew(): Promise<void> {
 }
 
 async function refresh(): Promise<void> {
-  const [used, during] = [refreshToken() ?? "", visit.value];
+  const used = refreshToken() ?? "";
+  const during = visit.value;
   try {
     const { config } = await configure();
     const renewed = await accepted(await client.refreshTokenGrant(config, used));

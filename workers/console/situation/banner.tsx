@@ -28,7 +28,8 @@ export function Banner(): VNode {
   const { data: planet, at, problem } = usePlanet();
   const hubs = planet?.nodes.filter(({ kind, state }) => kind === "hub" && !isGone(state)) ?? [];
   useLive(`hub reports ${planet !== null}`, async () => (problem ? null : pollHubs(hubs)), ROUND_MS);
-  const [declared, traffic] = [useDeclared(), useRecentTraffic()];
+  const declared = useDeclared();
+  const traffic = useRecentTraffic();
   const incidents = useIncidents({ state: "open" });
   const open = incidents.data?.incidents ?? [];
   const sick = useSickClusters();

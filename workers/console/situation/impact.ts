@@ -59,7 +59,8 @@ function affectedServices(
   );
   const isServed = (service: string): boolean => served.has(service) && !down.has(service);
   const affected = [...new Set(critical.flatMap(servicesOf))].sort();
-  const [unserved, rerouted] = [affected.filter((service) => !isServed(service)), affected.filter(isServed)];
+  const unserved = affected.filter((service) => !isServed(service));
+  const rerouted = affected.filter(isServed);
   const regions = critical.filter((cluster) => servicesOf(cluster).some(isServed)).map(({ region }) => region);
   return {
     unserved: { names: unserved, count: unserved.length },

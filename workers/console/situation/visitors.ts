@@ -56,7 +56,8 @@ function downSites({ sites, services }: SiteList): Fault[] {
 /** A small site can fail as a whole while the service that it shares with a large one does not. */
 function failingServices({ services, sites, clusters }: Traffic): Fault[] {
   const failing = <T extends Traffic["total"]>(all: readonly T[]): T[] => all.filter((one) => isFailing(tallyOf(one)));
-  const [ofServices, ofSites] = [failing(services), failing(sites)];
+  const ofServices = failing(services);
+  const ofSites = failing(sites);
   const [first] = ofServices;
   const affected = first ? ofServices : ofSites;
   if (affected.length === 0) return [];

@@ -208,7 +208,8 @@ test.each([
 
 test("LAT-14: an isolate asks for its data centre once, if a gateway's request does not name it", async () => {
   const trace = vi.mocked(fetch).mockImplementation(async () => new Response("h=edge\ncolo=SIN\n"));
-  const [env, kept] = [envOf("us-east"), [] as Promise<unknown>[]];
+  const env = envOf("us-east");
+  const kept = [] as Promise<unknown>[];
   const ctx = { waitUntil: (work: Promise<unknown>) => void kept.push(work) } as ExecutionContext;
   const headers = { "x-mpreg-authorization": "" };
   for (let i = 0; i < 2; i++) await handle(new Request("https://us.example/api/state/k", { headers }), env, ctx);

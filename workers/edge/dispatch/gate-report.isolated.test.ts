@@ -17,7 +17,8 @@ afterEach(() => void vi.useRealTimers());
 
 /** Sends a probe, and returns once the edge has called the hub. `statuses` gets the answer. */
 async function probe() {
-  const [called, hub] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const called = Promise.withResolvers<void>();
+  const hub = Promise.withResolvers<void>();
   const gather = () => {
     called.resolve();
     return hub.promise;

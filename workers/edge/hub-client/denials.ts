@@ -20,7 +20,8 @@ export function checkDenial({ c, question, options, final }: Round, reply: Reply
   const isDenial = hasCode(reply, "cluster_unknown") && question.kind.startsWith("cluster-");
   if (!isDenial || !final || !("clusterId" in question) || !question.clusterId || c.env.addressed !== null)
     return reply;
-  const [clusterId, denier] = [question.clusterId, final.asked.hubId];
+  const clusterId = question.clusterId;
+  const denier = final.asked.hubId;
   const { hosted } = c.env.deployment;
   const askOwner = async (others: readonly Asked<"cluster-get">[]): Promise<Reply | null> => {
     for (const other of others) {

@@ -92,7 +92,8 @@ test("REG-173: a hub that has been silent gets no write until it answers a read,
   };
   const stubOf = () => ({ ask }) as unknown as HubStub;
   const hubs = new Hubs({ candidates: ["dead"], stubOf, load: new HubLoad(), telemetry: quiet() });
-  const [first, second]: [Doubts, Doubts] = [[], []];
+  const first: Doubts = [];
+  const second: Doubts = [];
   for (const doubts of [first, second]) await hubs.ask({ kind: "cluster-drain", clusterId: "c" }, undefined, doubts);
   expect([asked, first.length, second.length]).toEqual([["cluster-drain", "health"], 1, 0]);
 });

@@ -7,7 +7,8 @@ afterEach(() => void vi.useRealTimers());
 test("a request is open until its answer begins, or fails; the oldest says since when somebody waits", async () => {
   const open = new OpenRequests();
   expect([open.count, open.oldest]).toEqual([0, null]);
-  const [first, second] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const first = Promise.withResolvers<void>();
+  const second = Promise.withResolvers<void>();
   const answered = open.during(() => first.promise);
   vi.setSystemTime(2_000);
   const failed = open.during(() => second.promise);

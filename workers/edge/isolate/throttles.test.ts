@@ -12,7 +12,8 @@ const put = (token: string, path = "/api/state/k") => ({
 test("LOAD-6: a hub that serves a fifth of a flood gets little more than that, and all again a second after it", () => {
   const throttles = edgeThrottles();
   const head = put("flood");
-  const [got, queued] = [[0, 0, 0, 0], [] as number[]];
+  const got = [0, 0, 0, 0];
+  const queued = [] as number[];
   for (let now = 0; now < 4_000; now++) {
     if (queued.shift() !== undefined) throttles.answered(head, false, now);
     for (let i = 0; i < (now < 3_000 ? 5 : now % 2); i++) {

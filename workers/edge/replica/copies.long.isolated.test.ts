@@ -143,7 +143,8 @@ describe.each([
     await planet.pass(2_000);
     const edge = planet.isolate();
     await readAll(edge, [...used, ...used]);
-    const [calls, startedAt] = [planet.calls.length, Date.now()];
+    const calls = planet.calls.length;
+    const startedAt = Date.now();
     expect(await readAll(edge, typed)).toEqual(typed.map(() => value));
     // Four syncs a second for flags with a burst of 20, beside the four that any busy isolate may make.
     expect(planet.calls.length - calls).toBeLessThanOrEqual(25 + (8 * (Date.now() - startedAt)) / 1_000);
@@ -160,7 +161,8 @@ test.each([-3_600_000, 3_600_000])("ROUTE-99: a copy whose clock was off by %i m
       .isolate()(FLAG)
       .then(() => planet.pass(1_000)),
   );
-  const [stored, cached] = [new Map(planet.stored), new Map(planet.cache)];
+  const stored = new Map(planet.stored);
+  const cached = new Map(planet.cache);
   expect([stored.size, cached.size]).toEqual([1, 1]);
   await setFlag(planet, "yes");
   await planet.pass(20_000);

@@ -95,7 +95,8 @@ export class EagerPolicy implements SyncPolicy {
   }
 
   #onTimer(client: HubClient): void {
-    const [syncer, now] = [this.#syncer, Date.now()];
+    const syncer = this.#syncer;
+    const now = Date.now();
     if (syncer.mayStart(now)) syncer.start(client, now);
     else this.#schedule(client, syncer.isRunning ? MIN_SYNC_INTERVAL_MS : 0, now);
   }

@@ -90,7 +90,8 @@ export class EdgeCopies {
 
   /** The cache keeps an expired copy too. It names the flags, shortens the next answer, and serves in an outage. */
   async share(freshnessMs: DurationMs, unansweredAt: Millis | null): Promise<void> {
-    const [{ held }, now] = [this.#replica, Date.now()];
+    const { held } = this.#replica;
+    const now = Date.now();
     if (!held || !this.#shared.isDue(unansweredAt !== null, freshnessMs, now)) return;
     // A large catalog is never written, so it is due after every sync, and measuring it takes time for each cluster.
     if (Math.abs(now - this.#tooLargeAt) < COMPARE_EVERY_MS) return;
@@ -117,7 +118,8 @@ export class EdgeCopies {
 
   /** Brings the stored copy up to date if the replica differs from it. */
   async keep(client: HubClient, isCrowded: boolean): Promise<void> {
-    const [store, replica] = [this.#store, this.#replica];
+    const store = this.#store;
+    const replica = this.#replica;
     if (!store || !(await this.#mayCompare())) return;
     const { held, catalog } = replica;
     if (!held?.synced || catalog.cutOffSince !== null) return;

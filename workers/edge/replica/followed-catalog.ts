@@ -128,7 +128,8 @@ export class FollowedCatalog {
     if (service !== undefined && this.#services.size < MAX_SERVICES) this.#services.add(service);
     else this.#needsWhole ||= service === undefined || !this.#services.has(service);
     if (service === undefined) return;
-    const [use, now] = [this.#uses.get(service), Date.now()];
+    const use = this.#uses.get(service);
+    const now = Date.now();
     if (use || this.#services.has(service) || !this.mirror?.covers(service) || this.#isOffered(service))
       this.#uses.set(service, afterRead(use ?? { usedAt: now, reads: 0 }, now));
   }

@@ -99,7 +99,8 @@ export class HeldRevocations {
 
   /** Answers can arrive in any order. One without a list confirms the list that the isolate had when it asked. */
   beginUpdate(askedAt: Millis, hub: HubId = ""): ListUpdate {
-    const [before, epoch] = [this.#list, this.#epoch];
+    const before = this.#list;
+    const epoch = this.#epoch;
     return {
       revokedDigest: before?.keys.digest ?? null,
       apply: (answer) => {
@@ -115,7 +116,8 @@ export class HeldRevocations {
   }
 
   takeCopy(answer: Answer, origin: Origin, listedAt: Millis): void {
-    const [held, now] = [this.#origin, Date.now()];
+    const held = this.#origin;
+    const now = Date.now();
     const isLater = !held || timeBetween(held, origin, now) >= 0;
     const isAhead = held && (this.#leadOf(origin) ?? 0) > 0 && timeBetween(origin, held, now) < LAG_MS;
     if (!answer.revoked || !(isLater || isAhead)) return;

@@ -170,7 +170,8 @@ export class HubSync {
   recent(client: HubClient, maxAgeMs: DurationMs): Awaitable<Held | null> {
     const syncer = this.#syncer;
     return andThen(this.#refresh(client, maxAgeMs || null, this.#need()), () => {
-      const [{ held }, now] = [this, Date.now()];
+      const { held } = this;
+      const now = Date.now();
       if (held && !held.mirror.isWhole) return null;
       if (held && maxAgeMs > 0 && (syncer.isFresh(maxAgeMs, now) || this.isSilent)) return held;
       // Only this region's hubs are sure to have the writes that this edge has acknowledged.
@@ -192,7 +193,9 @@ export class HubSync {
 
   /** Returns a flag with the verdict on the caller's token. */
   async checkedFlag(client: HubClient, key: string, caller: Caller): Promise<CheckedFlag> {
-    const [{ flags }, contact, now] = [this.#replica, this.#contact, this.#syncer.now()];
+    const { flags } = this.#replica;
+    const contact = this.#contact;
+    const now = this.#syncer.now();
     flags.noteRead(key, now);
     const deadline = now + (this.#replica.held ? FLAG_PATIENCE_MS : FIRST_FLAG_PATIENCE_MS);
     const since = now - Math.min(this.#policy.maxAgeMs, MAX_FLAG_AGE_MS);

@@ -81,7 +81,8 @@ export class PacedPolicy implements SyncPolicy {
 
   /** Waits for the shared copy or a hub. During an outage, only the first requests of a data centre wait. */
   #replaceExpired(client: HubClient, isFirst: boolean, now: Millis, mayRetry = true): Promise<unknown> | null {
-    const [syncer, contact] = [this.#syncer, this.#contact];
+    const syncer = this.#syncer;
+    const contact = this.#contact;
     if (contact.isInOutage(now)) return null;
     const patienceMs = contact.unansweredAt === null ? EXPIRED_PATIENCE_MS : PATIENCE_MS;
     const mayBeLost = now - syncer.startedAt >= patienceMs && contact.usable && !this.#replica.catalog.isLoading;
@@ -183,7 +184,8 @@ export class PacedPolicy implements SyncPolicy {
 
   /** Plans again until it has called, because the shared copy delivers no reports. */
   #onTimer(client: HubClient): void {
-    const [syncer, now] = [this.#syncer, Date.now()];
+    const syncer = this.#syncer;
+    const now = Date.now();
     const dueAt = this.#dueAt(now);
     const notBefore = syncer.isRunning ? now + MIN_SYNC_INTERVAL_MS : now;
     if (dueAt <= now && syncer.mayStart(now)) syncer.start(client, now);
@@ -202,7 +204,9 @@ export class PacedPolicy implements SyncPolicy {
 
   /** Returns true if a call would add nothing now. */
   async #takeShared(): Promise<boolean> {
-    const [syncer, replica, contact] = [this.#syncer, this.#replica, this.#contact];
+    const syncer = this.#syncer;
+    const replica = this.#replica;
+    const contact = this.#contact;
     const shared = syncer.hasClients && !this.#isWatched ? await this.#copies.readShared() : null;
     const now = Date.now();
     if (!shared || shared.asked_at > now) return false;

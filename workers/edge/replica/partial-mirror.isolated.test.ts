@@ -34,7 +34,8 @@ beforeEach(async () => {
   const settings = { gossip: { intervalMs: 1_000 }, limits: { maxGraphCacheSize: 100 }, proxy: {} };
   const federation = { name: "test", settings, hubs: [] };
   const deployment = { federation, region: { coordinates: at }, hosted: ["hub"], regionUrls: new Map() };
-  const [clock, metrics] = [new IsolateClock(), new Metrics()];
+  const clock = new IsolateClock();
+  const metrics = new Metrics();
   sync = new HubSync({
     hubs: ["hub"],
     deployment,

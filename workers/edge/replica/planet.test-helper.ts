@@ -106,7 +106,8 @@ export class Planet {
       const request = new Request(`https://${region}.test${path}`, { method, headers, body: JSON.stringify(body) });
       const startedAt = Date.now();
       const response = await this.until(handle(Object.assign(request, colo && { cf: { colo } }), env, ctx));
-      const [{ status }, text] = [response, await (upTo ? this.until(readUpTo(response, upTo)) : response.text())];
+      const { status } = response;
+      const text = await (upTo ? this.until(readUpTo(response, upTo)) : response.text());
       const json = /^[[{]/.test(text) ? JSON.parse(text) : null;
       return { status, headers: response.headers, text, json, waitedMs: Date.now() - startedAt };
     };

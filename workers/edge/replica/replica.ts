@@ -109,7 +109,10 @@ export class Replica {
 
   /** Takes the revocations and the flags of a copy, as far as they are newer. */
   takeKeys(copy: Copy): void {
-    const [stamp, origin, own, now] = [stampOf(copy), originOf(copy), this.revoked.origin, Date.now()];
+    const stamp = stampOf(copy);
+    const origin = originOf(copy);
+    const own = this.revoked.origin;
+    const now = Date.now();
     if (!this.#logged || timeBetween(this.stamp, stamp, now) > 0) this.#enterLog(stamp);
     const isAhead = (leadOf(own?.progress, origin.progress) ?? 0) > 0;
     const knowsMore = own !== null && isAhead && !outlasts(own, origin, VALUES_LAG_MS);

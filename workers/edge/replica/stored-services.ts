@@ -75,7 +75,8 @@ export function lacksUse(listed: readonly ListedService[], used: UsedServices, n
   const hasCasual = listed.some(({ is_regular }) => !is_regular);
   const byName = new Map(listed.map((service) => [service.name, service]));
   return [...used].some(([name, { usedAt, reads = 0 }]) => {
-    const [service, isRegular] = [byName.get(name), reads >= REGULAR_READS];
+    const service = byName.get(name);
+    const isRegular = reads >= REGULAR_READS;
     if (!service) return hasRoom || (isRegular && hasCasual);
     return isWorthNoting(service.used_at, usedAt) || (isRegular && !service.is_regular);
   });

@@ -87,7 +87,9 @@ export class Admissions {
     held: Held | null,
     { areSelective = false, canUse = () => true, fits = () => true }: Wishes,
   ): [Instance, Instance][] {
-    const [{ namespace }, lease, now] = [this.#call, this.#leases.get(service), Date.now()];
+    const { namespace } = this.#call;
+    const lease = this.#leases.get(service);
+    const now = Date.now();
     const byCluster = Map.groupBy(instances, ({ cluster }) => cluster.cluster_id);
     const candidates = held ? listCandidates(held.mirror, { namespace, service }) : [];
     const rows = new Map(candidates.map(({ cluster }, row) => [cluster.record.clusterId, row]));
@@ -109,7 +111,8 @@ export class Admissions {
     }
     return [...byCluster].flatMap(([id, own]) => {
       const row = rows.get(id) ?? -1;
-      const [candidate, obstacle] = [candidates[row], obstacles[row]];
+      const candidate = candidates[row];
+      const obstacle = obstacles[row];
       if (candidate) this.validUntil = Math.min(this.validUntil, findNextChange(candidate, now));
       return own.map((instance, i): [Instance, Instance] => {
         if (lease !== undefined && id !== lease?.cluster_id) return [instance, markStandby(instance, lease)];

@@ -19,7 +19,8 @@ test("a query's index rises with each change and never falls, even if the clock 
         // Only the queries of the latest tick are remembered across a step.
         const query = mayStepBack ? "a" : given;
         now += mayStepBack ? laterMs : Math.max(0, laterMs);
-        const [before, index] = [last.get(query) ?? 0, indexes.next(query, hash, 0, now)];
+        const before = last.get(query) ?? 0;
+        const index = indexes.next(query, hash, 0, now);
         expect(isIndexOf(hash, index)).toBe(true);
         expect(index).toBeGreaterThanOrEqual(isIndexOf(hash, before) ? before : before + 1);
         last.set(query, index);

@@ -8,7 +8,9 @@ import { fileOf, OWN, pemFor, pemOf } from "./store.ts";
 
 const HOST = "www.shop.example";
 const DIRECTORY = "https://authority.example";
-const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
+const MINUTE = 60_000;
+const HOUR = 3_600_000;
+const DAY = 86_400_000;
 
 async function issue(host: string, source = DIRECTORY, from = Date.now()): Promise<string> {
   const { cert, key } = await selfSigned({ hosts: [host], from, days: 90 });

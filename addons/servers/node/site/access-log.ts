@@ -54,7 +54,8 @@ export class AccessLog {
 
   /** Opening the file each time follows a rotation. One write keeps the lines of several processes apart. */
   async #write(): Promise<void> {
-    const [lines, wasBehind] = [this.#waiting, this.#isBehind];
+    const lines = this.#waiting;
+    const wasBehind = this.#isBehind;
     this.#waiting = "";
     this.#isBehind = false;
     if (lines === "") return;

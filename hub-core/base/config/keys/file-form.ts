@@ -21,9 +21,12 @@ export function fileSchemaOf(keys: Keys): z.ZodObject {
 }
 
 function usualSchema(name: string, key: Key): z.ZodType {
-  const [schema, below, { unit }] = [bareSchema(key.schema) as z.ZodType, mappingIn(key.schema), inFile(name)];
+  const schema = bareSchema(key.schema) as z.ZodType;
+  const below = mappingIn(key.schema);
+  const { unit } = inFile(name);
   if (unit && schema instanceof z.ZodNumber) {
-    const [least, most] = [Number(schema.minValue), Number(schema.maxValue)];
+    const least = Number(schema.minValue);
+    const most = Number(schema.maxValue);
     return unit === "bytes" ? bytes(least, most) : seconds(least / 1_000, most / 1_000);
   }
   if (!below) return schema;
@@ -63,7 +66,8 @@ function readerOf(keys: Keys): (written: unknown) => Values {
 /** Leaves out defaults. A key of a newer build stays, so that applying the file does not silently remove it. */
 export function toFile(keys: Keys, values: Values): Values {
   const entries = Object.entries(values).flatMap(([stored, value]) => {
-    const [key, { name, unit }] = [keys[stored], inFile(stored)];
+    const key = keys[stored];
+    const { name, unit } = inFile(stored);
     if (value === undefined || JSON.stringify(value) === JSON.stringify(defaultOf(key))) return [];
     const below = key && mappingIn(key.schema);
     const written = below ? eachOf(value, (entry) => below.file.write?.(entry) ?? toFile(below.keys, entry)) : value;

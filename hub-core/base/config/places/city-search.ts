@@ -35,7 +35,8 @@ function within(words: readonly string[], text: string, areas: readonly (readonl
   );
   if (found.length > 0 || areas.length === MOST_AREAS) return found;
   for (let at = words.length - 1; at > 0; at--) {
-    const [before, after] = [words.slice(0, at), words.slice(at)];
+    const before = words.slice(0, at);
+    const after = words.slice(at);
     for (const [city, area] of [
       [before, after],
       [after, before],

@@ -66,7 +66,8 @@ export class PackedLines {
 
 /** Binary search. The items for which `holds` is true must come first. */
 function countWhile<T>(items: readonly T[], holds: (item: T) => boolean): number {
-  let [low, high] = [0, items.length];
+  let low = 0;
+  let high = items.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (holds(items[middle] as T)) low = middle + 1;

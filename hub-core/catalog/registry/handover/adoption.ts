@@ -105,9 +105,12 @@ export class Adoption {
     // Nor can clusters whose grace is running.
     if (this.#emptied.size > 0 || catalog.nextDeadline() < Number.POSITIVE_INFINITY)
       assignments.settle((id, { to }) => catalog.claims.winner(id)?.origin === to);
-    const [due, offers] = [this.#due(now), new Map() as Offers];
+    const due = this.#due(now);
+    const offers = new Map() as Offers;
     const batch = Math.min(MAX_ASSIGNED, assignments.room);
-    let [tried, placed, kept] = [0, 0, 0];
+    let tried = 0;
+    let placed = 0;
+    let kept = 0;
     this.waiting = 0;
     for (const { owner, record, isEarly } of due) {
       if (placed >= batch || kept >= batch) break;
@@ -161,7 +164,8 @@ export class Adoption {
       const isLost = (id: ClusterId): boolean =>
         catalog.claims.winner(id)?.origin === hubId &&
         (store.newest(hubId, recordKeys.cluster(id))?.seq ?? 0) < firstSeq;
-      const [owner, ids] = [catalog.hub(hubId), catalog.claims.ownedBy(hubId).filter(isLost)];
+      const owner = catalog.hub(hubId);
+      const ids = catalog.claims.ownedBy(hubId).filter(isLost);
       if (!owner || ids.length === 0) this.#emptied.delete(hubId);
       else if (!catalog.directory.isGone(hubId) || !succession.decidesFor(owner)) {
         if (this.#hasRestartedNeighbour(owner, since)) yield { owner, ids, dueAt: since };

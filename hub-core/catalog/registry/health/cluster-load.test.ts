@@ -86,7 +86,8 @@ test("SPILL-1: the one report of an agent that clips its load stands for a growi
 });
 
 test("SPILL-2: a cluster that closes, or fails with a queue, leaves no great demand behind", () => {
-  const [closed, failed] = [new ClusterLoad(idle, 0), new ClusterLoad(idle, 0)];
+  const closed = new ClusterLoad(idle, 0);
+  const failed = new ClusterLoad(idle, 0);
   after({ load: 0.2 }, 0, closed);
   expect(after({ load: 1 }, 120_000, closed).demand).toBe(0.2);
   after({ inFlight: 600 }, 20_000, failed);

@@ -127,7 +127,8 @@ export class ClusterLoad {
 
   /** Heartbeats count the open requests of all services. The full ones have those that no other's load explains. */
   #queue(): number {
-    let [inFlight, ofFull] = [this.#inFlight, 0];
+    let inFlight = this.#inFlight;
+    let ofFull = 0;
     for (const { load, capacity } of this.#services) {
       if (capacity === null) return UNSEEN_QUEUE;
       if (Math.max(load, this.#load) >= NEARLY_FULL) ofFull += capacity;

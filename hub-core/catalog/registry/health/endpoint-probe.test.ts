@@ -37,7 +37,8 @@ test("REG-78: false reports do not affect a healthy cluster and cause at most on
   const { world, node, suspect, state } = fixture(SLOWLY_CHECKED);
   world.run(10_000);
   const told = () => node.published.filter(({ key }) => key === "cluster/a").length;
-  const [before, checks] = [told(), node.checks.length];
+  const before = told();
+  const checks = node.checks.length;
   for (let i = 0; i < 1_000; i++) {
     suspect();
     world.run(10);

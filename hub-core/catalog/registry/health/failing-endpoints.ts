@@ -55,7 +55,8 @@ export class FailingEndpoints {
     for (const url of this.#dampers.keys()) if (!urls.includes(url)) this.#dampers.delete(url);
     const steady = urls.filter((url) => !faults.has(url) && endpointFault(record, url) === null);
     return (url) => {
-      const [fault, published] = [faults.get(url) ?? null, endpointFault(record, url)];
+      const fault = faults.get(url) ?? null;
+      const published = endpointFault(record, url);
       if ((fault === null) === (published === null)) return fault;
       const damper = this.#dampers.get(url) ?? new FlapDamper(this.#windowMs, now);
       this.#dampers.set(url, damper);

@@ -23,7 +23,9 @@ test("REG-35: however it flaps, changes stay within burst + time / window", asyn
   await fc.assert(
     fc.property(fc.array(fc.tuple(fc.integer({ min: 1, max: 20_000 }), fc.boolean())), (steps) => {
       const damper = new FlapDamper(WINDOW, 0);
-      let [now, changes, shown] = [0, 0, true];
+      let now = 0;
+      let changes = 0;
+      let shown = true;
       for (const [wait, well] of steps) {
         now += wait;
         if (well === shown || (well && !damper.mayImprove(now))) continue;

@@ -41,7 +41,8 @@ export class Overflow {
     const changed = this.#version === null ? null : catalog.changedSince(this.#version);
     const suspects = changed ? [...this.#spilling, ...changed].map((id) => catalog.cluster(id)) : catalog.clusters();
     const summarized = this.#summarized() ?? [];
-    const [spilling, hashes] = [new Set<ClusterId>(), new Set(summarized)];
+    const spilling = new Set<ClusterId>();
+    const hashes = new Set(summarized);
     for (const cluster of suspects) {
       for (const offered of cluster?.record.services ?? []) {
         if (!cluster || !passesOn(cluster, offered, now)) continue;

@@ -54,7 +54,8 @@ export type Trip = Pick<ClusterRecord, "checkRttMs" | "healthCheck" | "coordinat
 
 /** True if both have the same check URL and location, so that one's measurement applies to the other. */
 export function hasSameEnds(a: Trip, b: Trip): boolean {
-  const [one, other] = [asCarried(a.coordinates), asCarried(b.coordinates)];
+  const one = asCarried(a.coordinates);
+  const other = asCarried(b.coordinates);
   const samePlace = one.latitude === other.latitude && one.longitude === other.longitude;
   return samePlace && a.healthCheck?.url === b.healthCheck?.url;
 }

@@ -3,7 +3,8 @@ import { contextAt } from "../../../base/machine/context.test-helper.ts";
 import { World } from "../federation.test-helper.ts";
 import { planet } from "../planet.test-helper.ts";
 
-const [OWNER, OTHER] = ["r1-l1", "r1-l2"];
+const OWNER = "r1-l1";
+const OTHER = "r1-l2";
 const CHECKED = { healthCheck: { url: "http://a/health", intervalMs: 2_000, timeoutMs: 1_000 } };
 
 /** A cluster that has started nearly idle, and has then had each of the loads for two minutes. */

@@ -7,7 +7,8 @@ import { planet, testConfig } from "../planet.test-helper.ts";
 test("REG-98: a hub that has received only the former owner's withdrawal marks its 404, for a short time", () => {
   const world = new World({ hubs: planet(2, 2) });
   world.run(1_000);
-  const [former, third] = [world.node("r1"), world.node("r2")];
+  const former = world.node("r1");
+  const third = world.node("r2");
   const expiresAt = world.now + testConfig(former.identity).registry.tombstoneTtlMs;
   const withdrawal = { kind: "withdrawn", incarnation: 0 } as const;
   former.registry.publish(

@@ -53,7 +53,8 @@ export function spareSlot(
   { namespace, by }: Applicant,
   promised = 0,
 ): Slot | null {
-  const [own, all] = [amountsIn(occupancy, namespace), amountsIn(occupancy)];
+  const own = amountsIn(occupancy, namespace);
+  const all = amountsIn(occupancy);
   const most = mostOwned(capacity);
   if (all.clusters + all.adopted > most || (by === "adoption" && all.adopted + promised >= most / 2)) return null;
   // The clusters of a region that is down must not keep deployments out of the other regions.
@@ -103,7 +104,8 @@ function spaceLimit({ catalog, configured, occupancy }: Counts): number {
 
 /** Returns 507 if the namespace may not use another id, because too many of its removals are unconfirmed. */
 export function tooManyRemovals({ occupancy, confirmer }: Counts, namespace: string): Refusal | null {
-  const [used, max] = [occupancy.total().removals, MAX_UNCONFIRMED];
+  const used = occupancy.total().removals;
+  const max = MAX_UNCONFIRMED;
   if (used < max || mayGrow(occupancy.total(namespace).removals, used - occupancy.excess("removals", max), max))
     return null;
   const detail = `${used} removals are unconfirmed, and the limit is ${max}. ${adviceOn(confirmer.awaited())}`;
@@ -114,7 +116,8 @@ export function tooManyRemovals({ occupancy, confirmer }: Counts, namespace: str
 export function noSpace(counts: Counts, { namespace, by }: Applicant, growth: number): Refusal | null {
   if (growth <= 0) return null;
   const { occupancy } = counts;
-  const [all, max] = [occupancy.total(), spaceLimit(counts)];
+  const all = occupancy.total();
+  const max = spaceLimit(counts);
   if (all.bytes + growth <= max) return null;
   const own = occupancy.total(namespace);
   // In a partition, large namespaces can pass the limit. That must not use up the reserve of the small ones.

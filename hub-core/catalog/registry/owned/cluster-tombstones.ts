@@ -81,7 +81,8 @@ export class ClusterTombstones implements TombstoneHolder {
   /** Ends only this hub's claim, so that the removal yields to a concurrent adoption (REG-38). */
   expire(record: ClusterRecord, ctx: Context): void {
     const { clusterId, namespace, incarnation, registeredAt, usedSince, directedAt: deletedAt } = record;
-    const [decisions, offer] = [decisionsOf(record), this.#offerOf(record)];
+    const decisions = decisionsOf(record);
+    const offer = this.#offerOf(record);
     const removal = { namespace, registration: registeredAt, at: Math.floor(ctx.now), keptUntil: 0, decisions };
     this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer, removal, usedSince }, null, ctx);
   }
@@ -165,7 +166,8 @@ export class ClusterTombstones implements TombstoneHolder {
   *settled(now: Millis): Iterable<Settled> {
     const isRipe = this.#size >= MANY_UNCONFIRMED / 2 || this.#own().length >= BATCH || this.#oldestRipeAt() <= now;
     for (const [origin, held] of this.#unconfirmed) {
-      const [isOwn, isAbroad] = [origin === this.#o.self.hubId, this.#o.outlines.isAbroad(origin)];
+      const isOwn = origin === this.#o.self.hubId;
+      const isAbroad = this.#o.outlines.isAbroad(origin);
       for (const one of held.values()) {
         if (this.#o.catalog.claims.suppresses(one.body)) continue;
         if (isAbroad && !this.#o.confirmer.speaksForRegion(one.fingerprint)) continue;

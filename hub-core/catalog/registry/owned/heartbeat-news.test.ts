@@ -3,7 +3,8 @@ import { ejectionOf } from "../../../base/checks/endpoints.ts";
 import { CLUSTER_DEFAULTS, type ClusterRecord } from "../../../base/wire/catalog.ts";
 import { newsOf } from "./heartbeat-news.ts";
 
-const [A, B] = ["https://a.example", "https://b.example"];
+const A = "https://a.example";
+const B = "https://b.example";
 const shop = { name: "shop", load: 0.3, healthy: true };
 const passing = {
   ...CLUSTER_DEFAULTS,

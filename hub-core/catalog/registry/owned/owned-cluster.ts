@@ -586,7 +586,8 @@ export class OwnedCluster {
 /** Returns the same record if only the text of the reason has changed, because that is not worth a publication. */
 function withHealthInWindow(record: ClusterRecord, { state, reason, cause, failure = null }: Verdict): ClusterRecord {
   const health = state === "critical" ? { state, reason, cause, failure } : PASSES_IN_WINDOW;
-  const [old, next] = [record.extension.healthInWindow, record.state === "maintenance" ? health : null];
+  const old = record.extension.healthInWindow;
+  const next = record.state === "maintenance" ? health : null;
   if (old?.state === next?.state && old?.cause === next?.cause && !old?.failure === !next?.failure) return record;
   return { ...record, extension: { ...record.extension, healthInWindow: next } };
 }

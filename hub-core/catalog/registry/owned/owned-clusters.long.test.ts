@@ -357,7 +357,8 @@ test("REG-39: maintenance starts and ends by itself, and then ramps up", () => {
   const { world, record, request } = single();
   world.register("h", "a");
   world.register("h", "b");
-  const [startsAt, endsAt] = [world.now + 5_000, world.now + 9_000];
+  const startsAt = world.now + 5_000;
+  const endsAt = world.now + 9_000;
   expect(request({ kind: "cluster-maintenance", clusterId: "a", startsAt, endsAt })).toMatchObject({ ok: true });
   world.run(4_999);
   expect(record()?.state).toBe("passing");

@@ -443,7 +443,9 @@ export class OwnedClusters {
    * are found about as fast as one (REG-34). `growsAt` is when the next running check will count as hung.
    */
   #slots(): { readonly free: number; readonly growsAt: Millis } {
-    let [running, hung, growsAt] = [this.#o.opinions.running, 0, Number.POSITIVE_INFINITY];
+    let running = this.#o.opinions.running;
+    let hung = 0;
+    let growsAt = Number.POSITIVE_INFINITY;
     for (const { checkers } of this.#schedule.busy) {
       for (const { running: check } of checkers) {
         if (!check) continue;

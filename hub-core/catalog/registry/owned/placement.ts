@@ -82,7 +82,8 @@ export function shortageOf(self: HubId, here: Slots, hubs: readonly HubView[]): 
   const others = hubs.filter(({ hubId, state }) => hubId !== self && state === "alive");
   const all = [here, ...others.flatMap(({ record }) => record ?? [])];
   const sum = (of: (slots: Slots) => number): number => all.reduce((total, slots) => total + of(slots), 0);
-  const [used, capacity] = [sum((each) => each.clusters), sum((each) => each.capacity)];
+  const used = sum((each) => each.clusters);
+  const capacity = sum((each) => each.capacity);
   const draining = sum((each) => (each.draining ? Math.max(0, each.capacity - each.clusters) : 0));
   const full = `${used} of ${capacity} cluster slots on ${all.length} live hubs are taken`;
   const closed = draining > 0 ? `, ${draining} are on draining hubs` : "";

@@ -89,7 +89,8 @@ function view({ catalog, store }: ReturnType<typeof replica>) {
 test("REG-2, REG-5: the same records in any order and repeated give the same view, vector and digest", async () => {
   await fc.assert(
     fc.property(shuffledTwice, ([, first, second]) => {
-      const [a, b] = [replica(), replica()];
+      const a = replica();
+      const b = replica();
       for (const r of first) a.store.apply(r, "peer", NOW);
       for (const r of second) b.store.apply(r, "other", NOW);
       expect(view(a)).toEqual(view(b));
@@ -100,7 +101,8 @@ test("REG-2, REG-5: the same records in any order and repeated give the same vie
 test("REG-2: two replicas with different halves converge by exchanging what differs", async () => {
   await fc.assert(
     fc.property(logs, fc.iterator(fc.boolean(), { minLength: Infinity }), (all, coin) => {
-      const [a, b] = [replica(), replica()];
+      const a = replica();
+      const b = replica();
       for (const r of all) (coin.next().value ? a : b).store.apply(r, "peer", NOW);
       // The origins are alive: they can vouch for their whole logs.
       for (const origin of ["a", "b", "c"]) {
@@ -380,7 +382,8 @@ test("REG-10: local hubs get the records of other regions in routing form, and t
 });
 
 test("a record in routing form is built once, and shares its services with the whole record", () => {
-  const [regional, local] = [replica().store, replica().store];
+  const regional = replica().store;
+  const local = replica().store;
   const whole = cluster("shared", 1, { metadata: { routing: { weight: 2 }, team: "a" } });
   regional.apply(rumor("far", 1, whole), "g", NOW);
   const down = downwardView(regional, "r", () => "foreign");

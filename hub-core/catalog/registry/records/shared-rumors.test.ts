@@ -17,7 +17,8 @@ const metadataText = ({ body }: Rumor): string => JSON.stringify(body.kind === "
 test("hubs that read the same record one after the other hold one copy of it", () => {
   const bytes = encode(rumorCodec, rumor({ a: [1, { b: null }] }), NEWEST_VERSION);
   const read = () => structuredClone(decode(rumorCodec, bytes, NEWEST_VERSION)) as Rumor;
-  const [first, second] = [read(), read()];
+  const first = read();
+  const second = read();
   expect(first).not.toBe(second);
   expect(sharedRumor(second)).toBe(sharedRumor(first));
 });

@@ -249,7 +249,8 @@ function hubAnswer(hub: HubView, children: readonly HubId[]): HubAnswer {
 /** Formats a cluster for the API. `form` says whether this hub has the full record or only the fields for routing. */
 export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Millis, form: RecordForm): ClusterAnswer {
   const { checkViews, coordinates } = record;
-  const [decisions, registration] = [decisionsOf(record), record.registeredAt];
+  const decisions = decisionsOf(record);
+  const registration = record.registeredAt;
   const by = drainedBy(decisions, registration);
   const windows = pendingWindows(decisions.window, now).map(({ startsAt, endsAt, isAbsolute }) => ({
     starts_at: isoTime(startsAt),

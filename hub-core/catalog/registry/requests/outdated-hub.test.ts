@@ -53,7 +53,8 @@ test("REG-29: a hub with only a tombstone refuses a removal that the edge has gi
 
 test("just after a pause, a hub leaves a decision about an unknown cluster to other hubs", () => {
   const { world } = federation();
-  const [node, health] = [world.node("r2"), new LocalHealth()];
+  const node = world.node("r2");
+  const health = new LocalHealth();
   health.delayed(20_000, world.now);
   const drain = (options: object) =>
     node.registry.request({ ...DRAIN, ...options }, contextAt(world.now, { ...world.outbox(node), health }));
@@ -84,7 +85,8 @@ test.each([
   ["is accepted in time, even after a pause", { lateMs: -5_000, pausedMs: 5_000, isRemoved: true }, true],
 ])("REG-29: a registration with a deadline %s", (_, { lateMs, pausedMs, isRemoved }, isAccepted) => {
   const { world, ask, register } = federation();
-  const [node, health] = [world.node("r2"), new LocalHealth()];
+  const node = world.node("r2");
+  const health = new LocalHealth();
   world.run(80_000);
   if (isRemoved) {
     register("r2", "a", {}, { assigned: true });

@@ -3,7 +3,9 @@ import type { Coordinates } from "../../../base/types.ts";
 import { asCarried } from "../../../base/wire/catalog.ts";
 import { clusterView, hubView, MemoryCatalog } from "./memory-catalog.ts";
 
-const [REGIONS, LOCAL_HUBS, TOWNS] = [10, 20, 50];
+const REGIONS = 10;
+const LOCAL_HUBS = 20;
+const TOWNS = 50;
 
 function townOf(region: number, town: number): Coordinates {
   return asCarried({ latitude: 10 + 12 * (region % 4) + (town % 7), longitude: 30 * region - 140 + town / 5 });
@@ -13,7 +15,8 @@ export function largeCatalog(clusters: number, services: number): MemoryCatalog 
   const catalog = new MemoryCatalog();
   catalog.putHub(hubView({ hubId: "global", tier: "global", region: "region-0", at: townOf(0, 0) }));
   for (let r = 0; r < REGIONS; r++) {
-    const [region, parent] = [`region-${r}`, `regional-${r}`];
+    const region = `region-${r}`;
+    const parent = `regional-${r}`;
     catalog.putHub(hubView({ hubId: parent, tier: "regional", region, parent: "global", at: townOf(r, 0) }));
     const locals = Array.from({ length: LOCAL_HUBS }, (_, i) => `local-${r}-${i}`);
     for (const [i, hubId] of locals.entries()) {
@@ -26,7 +29,8 @@ export function largeCatalog(clusters: number, services: number): MemoryCatalog 
     }
   }
   for (let i = 0; i < clusters; i++) {
-    const [r, nth] = [i % REGIONS, Math.floor(i / REGIONS)];
+    const r = i % REGIONS;
+    const nth = Math.floor(i / REGIONS);
     const town = ((nth % services) + 7 * Math.floor(nth / services)) % TOWNS;
     const service = { name: `service-${nth % services}`, capacity: 400, load: 0.25 };
     const record = { region: `region-${r}`, checkRttMs: 15 + (i % 7) };

@@ -37,7 +37,8 @@ test("VOTE-14: a proposal is returned with the field names of the API", () => {
 });
 
 test("VOTE-14: proposals of all groups are listed the newest first, by state, in pages", () => {
-  const [one, two] = [new Log(), new Log()];
+  const one = new Log();
+  const two = new Log();
   for (const id of ["a1", "a3", "a5"]) one.later(20).run(propose(id));
   for (const id of ["b2", "b4"]) two.later(25).run(propose(id));
   for (const hub of ["a", "b"]) one.run(vote("a3", hub, "yes"), { hub });

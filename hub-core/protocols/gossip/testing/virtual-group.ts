@@ -226,7 +226,8 @@ export class VirtualGroup {
   }
 
   link(a: number, b: number): void {
-    const [x, y] = [this.hub(a), this.hub(b)];
+    const x = this.hub(a);
+    const y = this.hub(b);
     if (a === b || this.linked(x.id, y.id)) return;
     this.#links.add(`${x.id} ${y.id}`).add(`${y.id} ${x.id}`);
     for (const [one, other] of [
@@ -242,14 +243,16 @@ export class VirtualGroup {
 
   /** Only `a` sees the link go down, because `b` gets its replacement first. */
   replace(a: number, b: number): void {
-    const [one, { hubId, region }] = [this.hub(a), this.hub(b).self];
+    const one = this.hub(a);
+    const { hubId, region } = this.hub(b).self;
     one.gossip.peerDown(hubId, contextAt(this.now, one));
     one.gossip.peerUp({ hubId, region, rttMs: null }, contextAt(this.now, one));
     this.settle(one);
   }
 
   cut(a: number, b: number): void {
-    const [x, y] = [this.hub(a), this.hub(b)];
+    const x = this.hub(a);
+    const y = this.hub(b);
     if (!this.linked(x.id, y.id)) return;
     this.#links.delete(`${x.id} ${y.id}`);
     this.#links.delete(`${y.id} ${x.id}`);
@@ -280,7 +283,8 @@ export class VirtualGroup {
       if (next !== undefined) this.link(member, next);
     });
     for (let tries = 0; tries < members.length * degree * 4; tries++) {
-      const [a, b] = [random.pick(members), random.pick(members)];
+      const a = random.pick(members);
+      const b = random.pick(members);
       if (a === undefined || b === undefined) continue;
       if (this.linksOf(a).length < degree && this.linksOf(b).length < degree) this.link(a, b);
     }

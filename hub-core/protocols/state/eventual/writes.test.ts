@@ -138,10 +138,8 @@ test("STATE-13: every hub resolves concurrent writes with the prefix's strategy"
     world.put("b", `${prefix}/x`, { type: "lww", op: "set", value: { b: 2, both: { y: 2 } } });
   }
   world.spread();
-  const [earlier, later] = [
-    { a: 1, both: { x: 1, y: 1 } },
-    { b: 2, both: { y: 2 } },
-  ];
+  const earlier = { a: 1, both: { x: 1, y: 1 } };
+  const later = { b: 2, both: { y: 2 } };
   expect(world.values("first/x")).toEqual([earlier, earlier]);
   expect(world.values("merge/x")).toEqual(Array(2).fill({ a: 1, b: 2, both: { x: 1, y: 2 } }));
   expect(world.values("all/x")).toEqual([later, later]);

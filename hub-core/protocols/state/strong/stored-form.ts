@@ -93,7 +93,8 @@ export function readContents(reader: Reader): { readonly space: KeySpace; readon
     ? JSON.parse(first.value)
     : { forgotten: stored.forgotten, skips: [], revisions: [] };
   const changes = stored.changes.slice(hasSkip ? 1 : 0).map((change, at): Change => {
-    const [key, revision] = [change.key, revisions[at] ?? change.revision];
+    const key = change.key;
+    const revision = revisions[at] ?? change.revision;
     if (change.kind === "deleted") return { revision, key, put: null };
     if (change.kind === "replaced") return { revision, key, put: replaced({ ...change, revision }) };
     const put = latest.get(key);

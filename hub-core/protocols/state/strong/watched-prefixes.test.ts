@@ -39,7 +39,8 @@ test.each([
 });
 
 function restarted(keys: StrongKeyValues): StrongKeyValues {
-  const [writer, copy] = [new Writer(2), new StrongKeyValues("global")];
+  const writer = new Writer(2);
+  const copy = new StrongKeyValues("global");
   keys.write(writer);
   copy.read(new Reader(writer.finish(), 2))();
   return copy;

@@ -107,7 +107,8 @@ test.each(TYPES)(
     await fc.assert(
       fc.property(steps(operations), fc.nat(2), fc.nat(2), (script, i, k) => {
         const { states } = play(script);
-        const [a, b] = [states[i] as KeyState, states[k] as KeyState];
+        const a = states[i] as KeyState;
+        const b = states[k] as KeyState;
         const same = JSON.stringify(portrait(join(a, b))) === JSON.stringify(portrait(a));
         expect(covers(a, b)).toBe(same);
       }),

@@ -13,7 +13,8 @@ beforeAll(async () => {
 afterAll(() => rm(directory, { recursive: true }));
 
 async function runAgent(token: string | Buffer, edge: string, services: object[] = [{ name: "s" }]): Promise<unknown> {
-  const [config, file] = [join(directory, "cluster.yaml"), join(directory, "token.txt")];
+  const config = join(directory, "cluster.yaml");
+  const file = join(directory, "token.txt");
   await writeFile(file, token);
   const cluster = { id: "a", endpoints: ["http://127.0.0.1:1"] };
   await writeFile(config, JSON.stringify({ cluster, services, edges: [edge], token_file: file }));

@@ -36,7 +36,9 @@ export async function drainAndWait(
     await (await import("../../../../addons/servers/commands/project-servers.ts")).refuseClosedMesh(cluster.region);
   const acceptsOutage = (await mayDrain?.()) ?? false;
   const drained = await callOk(target, ({ api }) => api.clusters[":id"].drain.$post(inputOf(id)));
-  const [known, unused, loaded] = [new Spell(), new Spell(), new Spell()];
+  const known = new Spell();
+  const unused = new Spell();
+  const loaded = new Spell();
   await waitFor(timeoutMs, `${id} stays drained, but may still be in use`, async () => {
     const [use, list] = await Promise.all([useOf(target, id), sites()]);
     const { views, spread_ms, report_ms } = use;

@@ -248,10 +248,12 @@ async function maintain(id: string, options: TargetOptions & WindowOptions & Con
 
 /** A window replaces an overlapping one if both are open, or both are planned. Names those that it would not cover. */
 function reducedWindows(cluster: Cluster, wanted: Window & { readonly force?: boolean }): string[] {
-  const [start, end] = [Date.parse(wanted.starts_at), Date.parse(wanted.ends_at)];
+  const start = Date.parse(wanted.starts_at);
+  const end = Date.parse(wanted.ends_at);
   const isPlanned = start > Date.now();
   return (cluster.windows ?? []).flatMap(({ starts_at, ends_at, force }) => {
-    const [from, until] = [Date.parse(starts_at), Date.parse(ends_at)];
+    const from = Date.parse(starts_at);
+    const until = Date.parse(ends_at);
     const isReplaced = from < end && start < until && from > hubTimeOf(cluster) === isPlanned;
     const isCovered = (!isPlanned || start <= from) && until <= end && (wanted.force || !force);
     return isReplaced && !isCovered

@@ -117,7 +117,8 @@ async function hubPlaces(target: Target): Promise<Cluster["coordinates"][]> {
 async function brokenMove(target: Target, before: Cluster, after: Registration): Promise<string[]> {
   const { state, cluster_id: id } = before;
   const isAllNew = (old: string[], next: string[]): boolean => !next.some((url) => old.includes(url));
-  const [checked, endpoints] = [checkedIn(after), endpointsOf(after)];
+  const checked = checkedIn(after);
+  const endpoints = endpointsOf(after);
   const isCheckNew = isAllNew(checkedIn(before), checked) || demandsOf(before) !== demandsOf(after);
   // A check at another server, or with another scheme, says nothing about the endpoints.
   const areUnchecked = isAllNew(checked.map(serverOf), endpoints.map(serverOf));

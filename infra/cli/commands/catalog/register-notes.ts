@@ -60,7 +60,8 @@ async function lastCheck(target: Target, hub: string, { sent, at, before }: Send
 }
 
 function adviceFor(target: Target, { endpoints, health_check: check }: Registration): string {
-  const [checked, endpoint] = [URL.parse(check?.url ?? ""), URL.parse(endpoints[0]?.url ?? "")];
+  const checked = URL.parse(check?.url ?? "");
+  const endpoint = URL.parse(endpoints[0]?.url ?? "");
   if (checked && isLoopback(checked.hostname) && new URL(target.url).hostname.endsWith(".workers.dev"))
     return "  Hubs on Cloudflare cannot reach this machine. Remove this cluster, or give a public address. For the federation of wrangler dev, add --url wrangler";
   const prefix = endpoint?.pathname.replace(/\/$/, "");

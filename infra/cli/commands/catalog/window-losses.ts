@@ -43,7 +43,8 @@ async function clustersOf(target: Target, namespace: string, service: string): P
 }
 
 function servesThroughout({ state, services, windows = [] }: Cluster, service: string, window: Window): boolean {
-  const [start, end] = [Date.parse(window.starts_at), Date.parse(window.ends_at)];
+  const start = Date.parse(window.starts_at);
+  const end = Date.parse(window.ends_at);
   if (windows.some(({ starts_at, ends_at }) => Date.parse(starts_at) < end && start < Date.parse(ends_at)))
     return false;
   // Its present window ends in time, and its application may be stopped until then.

@@ -42,7 +42,8 @@ test("the table fits a narrow terminal, and shows how often", () => {
 });
 
 test("an empty answer says how far back it reaches, and which hubs' changes may be missing", async () => {
-  const [early, late] = ["2026-05-01T10:00:00.000Z", "2026-05-02T10:00:00.000Z"];
+  const early = "2026-05-01T10:00:00.000Z";
+  const late = "2026-05-02T10:00:00.000Z";
   const gaps = [
     { hub_id: "a", reason: "full", action: "state.delete", before: early },
     { hub_id: "b", reason: "unreachable", action: null, before: null },

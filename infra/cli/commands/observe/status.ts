@@ -87,7 +87,9 @@ export function statusCommand(command: Command): Command {
       const consensus = agreementOf(statuses);
       const here = await call(target, ({ api }) => api.status.$get()).catch(() => null);
       const answered = here?.ok ? [...statuses, here.body] : statuses;
-      const [shedding, full, stored] = [sheddingOf(answered), nearlyFull(answered), storedCopies(answered)];
+      const shedding = sheddingOf(answered);
+      const full = nearlyFull(answered);
+      const stored = storedCopies(answered);
       const critical = await criticalClusters(registry, target);
       const [tokens, sick] = await Promise.all([expiringTokens(target), sickClusters(target)]);
       const damaged = state ? await keptDamaged(options.stateDir) : [];

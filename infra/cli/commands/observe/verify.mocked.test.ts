@@ -59,7 +59,8 @@ async function edgeAfter(failures: number): Promise<string> {
 }
 
 test("a dead edge is a failure with advice, and the checks run through an edge that answers", async () => {
-  const [dead, live] = [await edgeAfter(Number.POSITIVE_INFINITY), await edgeAfter(0)];
+  const dead = await edgeAfter(Number.POSITIVE_INFINITY);
+  const live = await edgeAfter(0);
   const { out } = await edge.run("verify", dead, live, ...ROUTING, "--wait", "0", "--json", "--report", devNull);
   expect(JSON.parse(out)).toMatchObject({
     passed: false,
@@ -79,7 +80,8 @@ test("a dead edge is a failure with advice, and the checks run through an edge t
 });
 
 test("an edge that answers within the wait takes part in the checks", async () => {
-  const [late, live] = [await edgeAfter(1), await edgeAfter(0)];
+  const late = await edgeAfter(1);
+  const live = await edgeAfter(0);
   const { out } = await edge.run("verify", late, live, ...ROUTING, "--report", devNull);
   expect(out).toContain(`${late}: routed`);
   expect(out).toContain("one passed");

@@ -27,7 +27,8 @@ test("an unusable backup path is reported before any request", async () => {
 test("a backup replaces neither its key nor a join file, and an empty one no data", async () => {
   const folder = await mkdtemp(join(tmpdir(), "mpreg-backup-"));
   onTestFinished(() => rm(folder, { recursive: true }));
-  const [file, keyFile] = [join(folder, "nightly"), join(folder, "key")];
+  const file = join(folder, "nightly");
+  const keyFile = join(folder, "key");
   await writeFile(keyFile, "1".repeat(64));
   const backUp = async (path: string, ...names: string[]): Promise<string | undefined> => {
     const at = "2026-05-01T10:00:00.000Z";

@@ -23,7 +23,8 @@ const body = { cluster_id: "a", endpoints: [{ url: "http://127.0.0.1:1" }], serv
 const cluster = { id: "a", place: "London", endpoints: ["http://127.0.0.1:1", "http://127.0.0.1:2"] };
 
 test("metadata adds its size to each region's memory, and the warning names how many clusters fit", async () => {
-  const [small, large] = [await like(body), await like({ ...body, metadata: { text: "x".repeat(8_000) } })];
+  const small = await like(body);
+  const large = await like({ ...body, metadata: { text: "x".repeat(8_000) } });
   const bytes = (shape: ClusterShape): number => expectedMemory(federation, 1_000, shape)[0]?.bytes ?? 0;
   expect((bytes(large) - bytes(small)) / 8e6).toBeCloseTo(1);
   const room = Number(/beyond about (\d+)/.exec(spaceWarnings(5_000, large).join())?.[1]);

@@ -12,7 +12,8 @@ test("init reads a list of copies and a pasted check, and plan names the total a
   const cwd = await mkdtemp(join(tmpdir(), "mpreg-init-"));
   onTestFinished(() => rm(cwd, { recursive: true, force: true }));
   const mpreg = (...words: string[]) => promisify(execFile)(process.execPath, [COMMAND, ...words], { cwd });
-  const [a, b] = ["https://a.shop.test", "https://b.shop.test"];
+  const a = "https://a.shop.test";
+  const b = "https://b.shop.test";
   const copies = `Cambridge=${a},Portland, ME=${b} Virginia=${b}`;
 
   const init = await mpreg("init", "--host", "shop.test", "--copy", copies, "--check", "https://shop.test/up?deep=1");
@@ -32,7 +33,8 @@ test("init reads a list of copies and a pasted check, and plan names the total a
 
   const billOf = async () =>
     JSON.parse((await mpreg("plan", "--site-rps", "100", "--json")).stdout).bills.economy.monthly;
-  const [plain, file] = [await billOf(), join(cwd, "sites.yaml")];
+  const plain = await billOf();
+  const file = join(cwd, "sites.yaml");
   await writeFile(
     file,
     (await readFile(file, "utf8")).replace("    check:", "    failover: single_active\n    check:"),

@@ -108,11 +108,13 @@ function similarKey(key: string, place: Place, listed: readonly Listed[]): strin
 }
 
 function isNearMiss(typed: string, known: string): boolean {
-  const [a, b] = [folded(typed), folded(known)];
+  const a = folded(typed);
+  const b = folded(known);
   if (a === b || b.slice(b.indexOf("/") + 1) === a) return true;
   // Keys such as jobs/1 and jobs/2 are a series.
   if (a.replace(/\D/g, "") !== b.replace(/\D/g, "") || Math.abs(a.length - b.length) > 1) return false;
-  const [words, knownWords] = [a.split("/"), b.split("/")];
+  const words = a.split("/");
+  const knownWords = b.split("/");
   const at = words.findIndex((word, i) => word !== knownWords[i]);
   const length = Math.max(words[at]?.length ?? 0, knownWords[at]?.length ?? 0);
   return length >= SHORTEST_MISSPELT && editDistance(a, b) === 1;

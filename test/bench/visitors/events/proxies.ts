@@ -57,7 +57,8 @@ export async function startProxy(
     copies
       .toSorted((a, b) => cableRoundTripMs(from, a.place) - cableRoundTripMs(from, b.place))
       .map((copy) => ports.get(copy) as number);
-  const [port, order] = [nextPort(), nearestTo(copies[0].place)];
+  const port = nextPort();
+  const order = nearestTo(copies[0].place);
   if (setting.front === "caddy")
     workspace.start("caddy", ["run", "--config", workspace.write("Caddyfile", caddyfile(port, order))]);
   else workspace.start("haproxy", ["-db", "-f", workspace.write("haproxy.cfg", haproxyFile(port, order))]);

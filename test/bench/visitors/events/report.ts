@@ -11,7 +11,8 @@ const text = (value: number): string => (Number.isNaN(value) ? "-" : String(+val
 /** The mean, and the worst seed in brackets. */
 function cell(seeds: Seeds, figure: Figure, worst = Math.max): string {
   const values = seeds.map((it) => it[figure]).filter((it) => !Number.isNaN(it));
-  const [usual, extreme] = [text(mean(values)), text(worst(...values))];
+  const usual = text(mean(values));
+  const extreme = text(worst(...values));
   if (values.length === 0 || usual === extreme) return usual;
   return `${usual} (${extreme})`;
 }

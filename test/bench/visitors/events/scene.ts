@@ -178,7 +178,9 @@ export class Scene {
   #page(kind: Visit["kind"], at: DurationMs): Pick<Visit, "path" | "workMs" | "failsAt"> {
     const random = this.#random;
     const { slowReads, badPage = 0 } = this.event;
-    const [draw, item, workMs] = [random.float(), random.below(500), Math.round(random.jitter(PAGE_MS, 0.5))];
+    const draw = random.float();
+    const item = random.below(500);
+    const workMs = Math.round(random.jitter(PAGE_MS, 0.5));
     if (at >= 0 && draw < badPage) return { path: "/wishlist", workMs, failsAt: "all" };
     if (kind === "write" || draw >= (slowReads?.share ?? 0)) return { path: `/${random.pick(PAGES)}/${item}`, workMs };
     return slowReads?.kind === "poll"

@@ -46,7 +46,8 @@ export function edgesOf(projection: GeoProjection): [left: number, right: number
 
 /** A quadratic curve that bows northwards, like great circles in the northern hemisphere. */
 function curve(from: Point, to: Point): Arc {
-  const [[x1, y1], [x2, y2]] = [from, to];
+  const [x1, y1] = from;
+  const [x2, y2] = to;
   const middle: Point = [(x1 + x2) / 2, (y1 + y2) / 2 - Math.abs(x2 - x1) * BOW];
   const along = (a: number, b: number, c: number, t: number): number =>
     (1 - t) ** 2 * a + 2 * t * (1 - t) * b + t ** 2 * c;

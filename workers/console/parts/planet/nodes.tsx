@@ -72,6 +72,7 @@ export function Nodes({ planet, layout, selected }: { planet: Planet; layout: La
 
 function Line({ from, to, isLost }: { from: Mark | undefined; to: Mark | undefined; isLost: boolean }) {
   if (!from || !to) return null;
-  const [[x1, y1], [x2, y2]] = [from.at, to.at];
+  const [x1, y1] = from.at;
+  const [x2, y2] = to.at;
   return <line class={isLost ? "link bad" : "link good"} x1={x1} y1={y1} x2={x2} y2={y2} />;
 }

@@ -39,7 +39,8 @@ test("marks of one place stand beside each other, the larger ones nearer to it",
   const placed = apart(marks);
   for (const a of marks) {
     for (const b of marks) {
-      const [[ax, ay], [bx, by]] = [placed.get(a.id) as Point, placed.get(b.id) as Point];
+      const [ax, ay] = placed.get(a.id) as Point;
+      const [bx, by] = placed.get(b.id) as Point;
       if (a !== b) expect(Math.hypot(ax - bx, ay - by)).toBeGreaterThanOrEqual(a.radius + b.radius);
     }
   }

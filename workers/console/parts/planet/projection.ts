@@ -37,7 +37,8 @@ const INHABITED: readonly Place[] = [
 export function projectionFor(places: readonly Place[], { width, height }: Size): GeoProjection {
   const { centre, span } = spread(places.map(([longitude]) => longitude));
   const projection = geoMercator().rotate([span > WIDE_DEGREES || places.length === 0 ? -WORLD_CENTRE : -centre, 0]);
-  const [aside, above] = [width * MARGIN, Math.max(LEAST_ABOVE, height * MARGIN)];
+  const aside = width * MARGIN;
+  const above = Math.max(LEAST_ABOVE, height * MARGIN);
   const frame: [[number, number], [number, number]] = [
     [aside, above],
     [width - aside, height - above],

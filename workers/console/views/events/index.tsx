@@ -23,7 +23,8 @@ export default function EventsView() {
   const isAdmin = may("admin");
   // A token that is limited to namespaces receives no key events.
   const hears = { hubs: true, clusters: true, keys: may("viewer"), audit: isAdmin };
-  const [kind, text] = [queryParam("kind"), queryParam("with") ?? ""];
+  const kind = queryParam("kind");
+  const text = queryParam("with") ?? "";
   const onlyAdministrative = kind === "audit" && queryParam("only") === "administrative";
   const feed = useMemo(() => auditFeed(onlyAdministrative), [onlyAdministrative]);
   const { data, problem } = useLive(`audit ${isAdmin} ${onlyAdministrative}`, async () => (isAdmin ? feed() : null));

@@ -8,7 +8,8 @@ import { Receivers } from "./notifications.tsx";
 const PERIODS = { "7 d": null, "30 d": "30d", "90 d": "90d" };
 
 export default function IncidentsView() {
-  const [id, since] = [queryParam("id"), queryParam("since")];
+  const id = queryParam("id");
+  const since = queryParam("since");
   if (id !== null) return <Incident key={id} id={id} />;
   return (
     <>

@@ -21,7 +21,9 @@ export default function MapView() {
 }
 
 function Shown({ planet }: { planet: Planet }) {
-  const [region, hub, cluster] = [queryParam("region"), queryParam("hub"), queryParam("cluster")];
+  const region = queryParam("region");
+  const hub = queryParam("hub");
+  const cluster = queryParam("cluster");
   const detours = useDetours(planet);
   useShortcut("Escape", "Show the whole map", () => setQuery({ region: null, hub: null, cluster: null }));
   const pick = ({ node }: Picked): void => {

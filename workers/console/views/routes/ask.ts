@@ -53,7 +53,8 @@ export async function ask(question: Question, withRanking: boolean): Promise<Ask
     if (!(error instanceof Refused)) throw error;
     const { problem } = error;
     const explain = (problem.explain as Explanation | undefined) ?? null;
-    const [latitude, longitude] = [Number(question.lat ?? Number.NaN), Number(question.lon ?? Number.NaN)];
+    const latitude = Number(question.lat ?? Number.NaN);
+    const longitude = Number(question.lon ?? Number.NaN);
     const position = Number.isFinite(latitude + longitude) ? { latitude, longitude } : null;
     return { decision: null, explain, position, refusal: problem, madeAt: null, says: problem.detail };
   }

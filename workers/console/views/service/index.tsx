@@ -21,7 +21,8 @@ import { useDeclared } from "../../services.ts";
 import { useRecentTraffic } from "../../traffic.ts";
 
 export default function ServiceView() {
-  const [service, namespace] = [queryParam("name") ?? "", queryParam("namespace")];
+  const service = queryParam("name") ?? "";
+  const namespace = queryParam("namespace");
   const of = { service, ...(namespace !== null && { namespace }) };
   const cursor = queryParam("after");
   const clusters = useLive(`clusters ${service} ${namespace} ${cursor}`, () =>

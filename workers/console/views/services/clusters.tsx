@@ -29,7 +29,8 @@ export function Clusters({ page, service, recent, hasNamespaces, onChange }: Clu
   // The dialog is outside the table, because its row may leave the page while it is open.
   const chosen = useSignal<{ readonly kind: ClusterAction; readonly cluster: Cluster } | null>(null);
   const clusters = page.clusters as readonly Cluster[];
-  const [cursor, next] = [queryParam("after"), page.next_cursor];
+  const cursor = queryParam("after");
+  const next = page.next_cursor;
   const pageAfter = (after: string | null): string =>
     linkTo("services", { ...Object.fromEntries(place.value.query), after });
   const buttons = (cluster: Cluster): VNode => (

@@ -23,7 +23,9 @@ import { serviceRows } from "./rows.ts";
 import "./services.css";
 
 export default function ServicesView(): VNode {
-  const [search, service, namespace] = [queryParam("search") ?? "", queryParam("service"), queryParam("namespace")];
+  const search = queryParam("search") ?? "";
+  const service = queryParam("service");
+  const namespace = queryParam("namespace");
   const { data, problem, reload } = useListing({ search, service, namespace }, queryParam("after"));
   const isAdding = useSignal(false);
   const setAdding = (value: boolean): void => {

@@ -14,7 +14,8 @@ export type Registration = ReturnType<typeof registrationOf>;
 /** The edge validates the result, and its refusals name the fields. */
 export function registrationOf(fields: Fields) {
   const { from, lat, lon } = parsePlace(fields.place);
-  const [namespace, check] = [fields.namespace.trim(), fields.check.trim()];
+  const namespace = fields.namespace.trim();
+  const check = fields.check.trim();
   const services = (fields.service.match(/[^\s,]+/g) ?? []).map((text) => {
     const offered = offeredService(text);
     if (offered) return offered;

@@ -53,7 +53,8 @@ test("services without clusters come first, can be searched, and give way to a n
     incidents: [{ faults } as unknown as IncidentAnswer],
     declared: declaring({ name: "web", clusters: [], cluster_count: 0 }),
   };
-  const [pay, web] = ["shop/Pay vanished: none left", "default/web down: none"];
+  const pay = "shop/Pay vanished: none left";
+  const web = "default/web down: none";
   expect(rowsOf(sources)).toEqual([pay, web]);
   expect(["pAY", "vanish", "down default", "healthy"].map((search) => rowsOf(sources, { search }))).toEqual([
     [pay],

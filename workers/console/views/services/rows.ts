@@ -60,7 +60,8 @@ function withoutClusters({ declared, incidents }: ServiceSources): StatusRow[] {
 /** The hub searches only clusters, so the services without one are searched here. */
 function isFound({ name, namespace, state }: StatusRow, filter: ServiceFilter): boolean {
   if (name !== (filter.service ?? name) || namespace !== (filter.namespace ?? namespace)) return false;
-  const [text, states] = [`${name} ${namespace}`.toLowerCase(), [state, "down", "unhealthy"]];
+  const text = `${name} ${namespace}`.toLowerCase();
+  const states = [state, "down", "unhealthy"];
   const words = filter.search.toLowerCase().split(/[\s,]+/);
   return words.every((word) => text.includes(word) || states.some((one) => one.startsWith(word)));
 }

@@ -18,7 +18,8 @@ export function flagIn(value: unknown): Flag | null {
   if (typeof value === "boolean") return { isOn: value, opposite: !value };
   if (typeof value !== "string") return null;
   const lower = value.toLowerCase();
-  const [isOn, other] = [booleanIn(value), PAIRS.find((pair) => pair.includes(lower))?.find((word) => word !== lower)];
+  const isOn = booleanIn(value);
+  const other = PAIRS.find((pair) => pair.includes(lower))?.find((word) => word !== lower);
   if (isOn === undefined || other === undefined) return null;
   if (value === value.toUpperCase()) return { isOn, opposite: other.toUpperCase() };
   return { isOn, opposite: value[0] === lower[0] ? other : other.charAt(0).toUpperCase() + other.slice(1) };

@@ -28,7 +28,8 @@ export default function StateView(): VNode {
   const scopes = useWrites();
   const only = scopes.find(({ group }) => group === queryParam("only"));
   const listed = only ? [only] : scopes;
-  const [key, group] = [queryParam("key"), queryParam("scope") ?? "global"];
+  const key = queryParam("key");
+  const group = queryParam("scope") ?? "global";
   const source = isEventual ? EVENTUAL : sourceOf(group, scopes);
   return (
     <div class="state-view">

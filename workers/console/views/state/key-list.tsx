@@ -51,7 +51,8 @@ export function KeyLink({ name, scope }: { name: string; scope: string }): VNode
 }
 
 function columns(source: Source, hasLeases: boolean): Column<KeyNow>[] {
-  const [scope, isEventual] = [source.group, source.consistency === "eventual"];
+  const scope = source.group;
+  const isEventual = source.consistency === "eventual";
   return [
     { title: "Key", cell: ({ key }) => <KeyLink name={key} scope={scope} /> },
     {

@@ -41,7 +41,8 @@ test("a decision with shared parts has the same JSON as one that a fresh router 
       for (const [i, one] of questions.entries()) {
         const plain = { ...plainQuestion("api", HERE), ...one, decisionId: `d-${i}` };
         const question = onItsSide(plain, isSplit ? SPLITS : {});
-        const [reply, fresh] = [used.route(question, 0), routerOver(catalog).route(question, 0)];
+        const reply = used.route(question, 0);
+        const fresh = routerOver(catalog).route(question, 0);
         if (!reply.ok || !fresh.ok) throw new Error("no cluster was eligible");
         expect(decisionJson({ ...reply.value, synced: true })).toBe(JSON.stringify({ ...fresh.value, synced: true }));
         if (chosenBefore.has(reply.value.chosen)) for (const field of Object.keys(reply.value)) seen.add(field);

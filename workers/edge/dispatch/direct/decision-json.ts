@@ -38,7 +38,8 @@ function startOf(decision: Decision): string {
 }
 
 function isAlike(a: SharedJson, b: Decision): boolean {
-  const [here, there] = [a.position, b.position];
+  const here = a.position;
+  const there = b.position;
   const isSamePoint = here.latitude === there.latitude && here.longitude === there.longitude;
   const isSamePosition = here.source === "place" ? JSON.stringify(here) === JSON.stringify(there) : isSamePoint;
   return isSamePosition && here.source === there.source && a.catalog_version === b.catalog_version;

@@ -210,7 +210,8 @@ const clients = fc
   }));
 
 test("a route has the same response, metrics and effects on both paths", async () => {
-  const [open, closed] = [await loaded(edge()), await loaded(edge(""))];
+  const open = await loaded(edge());
+  const closed = await loaded(edge(""));
   let directSuccesses = 0;
   await fc.assert(
     fc.property(routes, clients, fc.boolean(), async ({ path, ...sent }, client, isOpen) => {
@@ -257,7 +258,8 @@ test("a key has the same response, metrics and effects on both paths", async () 
 });
 
 test("a proxied request has the same response, metrics and effects on both paths", async () => {
-  const [open, closed] = [await loaded(edge()), await loaded(edge(""))];
+  const open = await loaded(edge());
+  const closed = await loaded(edge(""));
   const directStatuses = new Set<number>();
   const proxied = fc.record({
     path: fc.constantFrom(

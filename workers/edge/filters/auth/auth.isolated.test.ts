@@ -189,7 +189,8 @@ async function published(key: CryptoKey, alg: string, kid?: string): Promise<Jwk
 test.each(["RS256", "PS512", "ES256", "ES384", "ES512", "EdDSA"])(
   "%s: by the issuer's published key, with or without its id",
   async (alg) => {
-    const [pair, other] = [await generateKeyPair(alg), await generateKeyPair(alg)];
+    const pair = await generateKeyPair(alg);
+    const other = await generateKeyPair(alg);
     const named = await published(pair.publicKey, alg, "now");
     const issuer = keysWith({
       secretKey: null,
@@ -228,7 +229,8 @@ test("a signing key works with or without a trailing line break, at the signer a
 test("an issuer's keys are cached, refetched for a new key, and kept during an outage", async () => {
   vi.useFakeTimers({ toFake: ["Date"] });
   vi.spyOn(console, "warn").mockReturnValue();
-  const [first, second] = [await generateKeyPair("ES256"), await generateKeyPair("ES256")];
+  const first = await generateKeyPair("ES256");
+  const second = await generateKeyPair("ES256");
   let answer: Jwks | null = await published(first.publicKey, "ES256", "1");
   const fetched = vi.spyOn(globalThis, "fetch").mockImplementation(async () => {
     if (answer === null) throw new Error("connect: Connection refused");
@@ -262,7 +264,8 @@ test("an issuer's keys are cached, refetched for a new key, and kept during an o
 
 test("a token that was already verified stops working soon after its issuer withdraws the signing key", async () => {
   vi.useFakeTimers({ toFake: ["Date"] });
-  const [before, after] = [await generateKeyPair("ES256"), await generateKeyPair("ES256")];
+  const before = await generateKeyPair("ES256");
+  const after = await generateKeyPair("ES256");
   let answer = await published(before.publicKey, "ES256", "1");
   vi.spyOn(globalThis, "fetch").mockImplementation(async () => Response.json(answer));
   const issuer = keysWith({ secretKey: null, jwksUrl: "https://issuer.example/keys" });

@@ -15,7 +15,8 @@ type Aliases = Pick<SecurityConfig, "adminRoles" | "operatorRoles">;
 
 /** The highest role in a token's `roles` claim, by its own name or a configured alias. */
 export function highestRole(claim: unknown, aliases: Aliases): Role | null {
-  const [claimed, aliased] = [namesOf(claim), aliasedRole(claim, aliases)];
+  const claimed = namesOf(claim);
+  const aliased = aliasedRole(claim, aliases);
   return HIGHEST_FIRST.find((role) => role === aliased || claimed.has(role)) ?? null;
 }
 

@@ -14,7 +14,8 @@ async function shop() {
   // The proxy's observations belong to the process.
   const service = `web-${services++}`;
   const states = new Map<string, State>();
-  const [received, calls] = [[] as string[], [] as string[]];
+  const received = [] as string[];
+  const calls = [] as string[];
   const idOf = (address: string): string => /(\w+)\.example/.exec(address)?.[1] ?? address;
   const reach = async (address: string): Promise<void> => {
     if (states.get(idOf(address)) === "refuses") throw new Error("connection refused");
@@ -167,7 +168,8 @@ test("ROUTE-98: a broken health page costs one requested check a minute, and no 
     for (let i = 0; i < 100; i++, await pass(0.5)) expect((await visit()).status).toBe(200);
     return ["edge-sync", "cluster-check"].map((kind) => calls.filter((each) => each === kind).length);
   };
-  const [[usual = 0, none], [syncs, checks]] = [await callsWith("works"), await callsWith("fails its check")];
+  const [usual = 0, none] = await callsWith("works");
+  const [syncs, checks] = await callsWith("fails its check");
   expect([none, checks]).toEqual([0, 1]);
   expect(syncs).toBeLessThanOrEqual(usual + 1);
 });

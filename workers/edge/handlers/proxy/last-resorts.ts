@@ -97,7 +97,8 @@ function requestCheck(
 ): void {
   const all = requested.get(sync) ?? new BoundedMap(MAX_CLUSTERS);
   requested.set(sync, all);
-  const [known, at] = [all.get(clusterId), Date.now()];
+  const known = all.get(clusterId);
+  const at = Date.now();
   const last = known?.failedAt === failedAt ? known : undefined;
   // The distance also ends the pause if the clock was set back.
   if (last && Math.abs(at - last.at) < pauseMs(last)) return;

@@ -54,7 +54,8 @@ async function review(env: Learner, destinations: Proxied["destinations"]): Prom
     return coordinates ? { cluster_id, expected_latency_ms, coordinates } : [];
   });
   // The meter may still be at a guess that has been corrected during the probes.
-  const [at, measured] = [meter.at, meter.isAt(paths.at) && meter.takeReport(expected)];
+  const at = meter.at;
+  const measured = meter.isAt(paths.at) && meter.takeReport(expected);
   if (at && measured) env.reporter.pathsMeasured({ voter: paths.voter, at, paths: measured });
 }
 

@@ -36,7 +36,8 @@ export function differencesBetween(old: Mirror, current: Mirror): Difference[] {
     if (difference) found.push(difference);
   }
   for (const before of entriesOf(old)) {
-    const [kind, name] = [before.kind, nameOf(before)];
+    const kind = before.kind;
+    const name = nameOf(before);
     if (entryIn(current, kind, name) === null) found.push({ kind, name, before, after: null });
   }
   return found;

@@ -83,7 +83,8 @@ test("all watchers of a poll learn together that its hub is unreachable", async 
 });
 
 test("a poll outlives the watcher that started it, and the last watcher cancels it", async () => {
-  const [first, last] = [await waiting("a", 5), await waiting("b", 5)];
+  const first = await waiting("a", 5);
+  const last = await waiting("b", 5);
   first.poller.cancel();
   expect(await first.got).toBeNull();
   last.poller.cancel();

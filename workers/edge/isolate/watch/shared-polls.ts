@@ -122,7 +122,8 @@ export class Poller {
   }
 
   #question(since: number, waitMs: DurationMs, confirm: "report" | "wait" = "report"): RequestOf<"state-watch"> {
-    const [group, prefix] = [this.#group, this.#prefix];
+    const group = this.#group;
+    const prefix = this.#prefix;
     return {
       kind: "state-watch",
       group,

@@ -63,7 +63,9 @@ async function withoutOutdatedDrains(
   if (drained.size === 0) return answered(entries);
   const servicesOf = ({ registration: { namespace, services } }: ClusterBackup): string[] =>
     services.map(({ name }) => `${namespace}/${name}`);
-  const [unserved, drainedLater, inService] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const unserved = new Set<string>();
+  const drainedLater = new Set<string>();
+  const inService = new Set<string>();
   const last = [...drained].sort().at(-1) ?? "";
   const own = await scan(c, clusters, cursor, (present) => {
     const id = clusters.idOf(present);

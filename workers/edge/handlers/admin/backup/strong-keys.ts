@@ -79,7 +79,10 @@ async function planFor(
   const wanted = new Map(saved.map(({ key, value }) => [key, JSON.stringify(value)]));
   const missing = new Map(part?.has === "names" ? [] : wanted);
   const keys = missing.size;
-  const [conflicts, surplus, overwritten, keptSplits]: [string[], string[], string[], string[]] = [[], [], [], []];
+  const conflicts: string[] = [];
+  const surplus: string[] = [];
+  const overwritten: string[] = [];
+  const keptSplits: string[] = [];
   const compare = ({ key, value, lease }: KeyAnswer): void => {
     const present = lease ? null : JSON.stringify(value);
     let outcome = wanted.get(key);
@@ -125,7 +128,8 @@ function revokesMore(savedText: string | undefined, presentText: string): boolea
 /** A split may be all that keeps clients from a version, so a restore changes none. */
 function withPresentSplits(savedText: string, presentText: string): { text: string; kept: string[] } {
   const saved = JSON.parse(savedText) as Overrides;
-  const [old, present] = [saved.routing?.splits ?? {}, (JSON.parse(presentText) as Overrides).routing?.splits ?? {}];
+  const old = saved.routing?.splits ?? {};
+  const present = (JSON.parse(presentText) as Overrides).routing?.splits ?? {};
   const kept = Object.keys(present).filter((name) => canonical(present[name] ?? null) !== canonical(old[name] ?? null));
   const merged = { ...saved, routing: { ...saved.routing, splits: { ...old, ...present } } };
   return { text: kept.length > 0 ? JSON.stringify(merged) : savedText, kept };

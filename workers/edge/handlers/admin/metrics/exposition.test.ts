@@ -17,7 +17,8 @@ membership_failures_total{hub="hub-a",region="us-east",group="global"} 2
 });
 
 test("the series of one name stand together, whichever hubs they come from", () => {
-  const [a, b] = [new Metrics(), new Metrics()];
+  const a = new Metrics();
+  const b = new Metrics();
   a.count("federation_frames_sent_total", 1);
   a.count("federation_bytes_sent_total", 10);
   b.count("federation_frames_sent_total", 2);
