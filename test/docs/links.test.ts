@@ -40,9 +40,9 @@ test("a link to a missing file or heading is found", () => {
   expect(brokenLinks("docs/a.md", sample)).toEqual(["docs/a.md → docs/gone.md#", "docs/a.md → README.md#gone"]);
 });
 
-test("a page's anchors are its headings and its ids, outside of code", () => {
-  const page = '# A `b`, c\n\n<a id="old"></a>Text\n\n```sh\n# comment\n```\n';
-  expect(anchorsOf(page)).toEqual(["a-b-c", "old"]);
+test("a page's anchors are its headings outside of code", () => {
+  const page = "# A `b`, c\n\nText\n\n```sh\n# comment\n```\n";
+  expect(anchorsOf(page)).toEqual(["a-b-c"]);
 });
 
 test("every page of docs/ can be reached from README.md", () => {

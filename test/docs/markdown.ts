@@ -13,7 +13,7 @@ export function anchorOf(heading: string): string {
 }
 
 export function anchorsOf(text: string): string[] {
-  return (proseOf(text).match(/(?<=^#+ ).+|(?<=<a id=")[^"]+/gm) ?? []).map(anchorOf);
+  return (proseOf(text).match(/(?<=^#+ ).+/gm) ?? []).map(anchorOf);
 }
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -1,4 +1,4 @@
-/** Programs, scripts and files that work with a released version work with this one. */
+/** No published interface appears or disappears unnoticed. */
 import { Command } from "commander";
 import { expect, test } from "vitest";
 import { z } from "zod";
@@ -8,15 +8,15 @@ import { consulSurface } from "./consul.ts";
 import { extended, KINDS, released, today } from "./lists.ts";
 import { apiSurface, commandSurface, fileSurface, moduleSurface } from "./surface.ts";
 
-/** These warnings reported that a hub had discarded data after a long absence, which hubs never do. */
-const NEVER_HAPPENS = ["log event clusters_discarded_after_absence", "log event state_discarded_after_absence"];
-
-test.each(KINDS)("nothing that is released has disappeared, and nothing new is unrecorded: %s", async (kind) => {
-  const present = new Set([...(await today(kind)), ...NEVER_HAPPENS]);
+test.each(KINDS)("the list has exactly today's interfaces: %s", async (kind) => {
+  const present = new Set(await today(kind));
   const promised = released(kind);
   expect(promised.length).toBeGreaterThan(kind === "client" ? 20 : 50);
-  expect(promised.filter((line) => !present.has(line))).toEqual([]);
-  const recorded = new Set([...promised, ...NEVER_HAPPENS]);
+  expect(
+    promised.filter((line) => !present.has(line)),
+    "restore these, or name them in the changelog and delete their lines",
+  ).toEqual([]);
+  const recorded = new Set(promised);
   expect(
     [...present].filter((line) => !recorded.has(line)),
     "run npm run record-release",

@@ -11,8 +11,8 @@ const sample = group({
   peer: groupIfWritten("a.peer", { id: requiredSetting("a.peer.id", { schema: z.int(), meaning }) }),
 });
 
-const flag = (name: string, listedAfter?: string): readonly SettingKey[] =>
-  setting(name, { schema: z.boolean(), default: null, meaning, ...(listedAfter && { listedAfter }) }).keys;
+const flag = (name: string): readonly SettingKey[] =>
+  setting(name, { schema: z.boolean(), default: null, meaning }).keys;
 
 test("a written value overrides the profile's default, which overrides the usual one", () => {
   expect(sample.resolve({ written: {}, profile: "responsive" }).waitMs).toBe(2_000);
@@ -41,13 +41,7 @@ test("the schema refuses an unknown key, and a mapping without its required key"
   expect(files.map((file) => schema.safeParse(file).success)).toEqual([true, true, false, false]);
 });
 
-test("listedAfter moves a key in the schema", () => {
-  const keys = [flag("last", "second"), flag("second", "first"), flag("first"), flag("other")].flat();
-  expect(Object.keys(sectionSchemas(keys))).toEqual(["first", "second", "last", "other"]);
-});
-
-test("a key that is declared twice, or listed after an unknown key, is named in an error", () => {
+test("a key that is declared twice is named in an error", () => {
   expect(() => sectionSchemas([flag("a.b"), flag("a.b")].flat())).toThrow("a.b is declared once");
   expect(() => sectionSchemas([flag("a.b"), flag("a.b.c")].flat())).toThrow("a.b is declared once");
-  expect(() => sectionSchemas(flag("a.b", "a.c"))).toThrow("a.b is listed after a key that exists");
 });

@@ -30,11 +30,6 @@ interface OptionalOptions<Schema extends z.ZodType, Value, Default, Hot> extends
   readonly hot?: Hot;
   /** Hubs report the value in `GET /admin/config` and in their status, although it is not hot. */
   readonly reported?: true;
-  /**
-   * The key that precedes this one in the file's schema and in the reference. It is only for keys that were released
-   * in another order than their fields.
-   */
-  readonly listedAfter?: string;
 }
 
 type Accepted<Schema extends z.ZodType> = ReadonlyList<z.output<Schema>>;
@@ -54,7 +49,6 @@ export interface SettingKey<
   readonly meaning: Meaning;
   readonly isHot: Hot;
   readonly isReported: boolean;
-  readonly listedAfter: string | null;
   /** Returns the default in the unit of the file, or null. */
   defaultWith(profile: Profile | null): unknown;
   resolve(source: SettingsSource): unknown;
@@ -77,14 +71,14 @@ export function setting<
   name: Name,
   options: OptionalOptions<Schema, Value, Default, Hot>,
 ): NoInfer<DeclaredSetting<Value | Extract<Default, null>, SettingKey<Name, z.ZodOptional<Schema>, Hot>>> {
-  const { schema, meaning, convert, profiles, hot = false as Hot, reported = false, listedAfter = null } = options;
+  const { schema, meaning, convert, profiles, hot = false as Hot, reported = false } = options;
   const defaultWith = (profile: Profile | null): unknown => (profile && profiles?.[profile]) ?? options.default;
   const resolve = (source: SettingsSource): Value => {
     const given = writtenValue(source, name) ?? defaultWith(source.profile);
     const value = typeof given === "number" && unitOf(schema) === "seconds" ? inMs(given) : given;
     return (convert && value !== null ? convert(value as Accepted<Schema>, source) : value) as Value;
   };
-  const key = { name, field: [], meaning, isHot: hot, isReported: hot || reported, listedAfter, defaultWith, resolve };
+  const key = { name, field: [], meaning, isHot: hot, isReported: hot || reported, defaultWith, resolve };
   return { keys: [{ ...key, schema: schema.optional() }], resolve };
 }
 
@@ -150,14 +144,7 @@ type Shape<Key extends NamedSchema> = {
 
 /** Returns the schemas of the sections that have these keys. Each dot in a name makes an optional mapping. */
 export function sectionSchemas<Key extends SettingKey>(keys: readonly Key[]): Shape<Key> {
-  const moved = keys.filter(({ listedAfter }) => listedAfter !== null);
-  const withFollowers = (key: Key): Key[] => [
-    key,
-    ...moved.filter(({ listedAfter }) => listedAfter === key.name).flatMap(withFollowers),
-  ];
-  const listed = keys.filter(({ listedAfter }) => listedAfter === null).flatMap(withFollowers);
-  for (const key of moved) invariant(listed.includes(key), `${key.name} is listed after a key that exists`);
-  return shapeOf(listed, "") as Shape<Key>;
+  return shapeOf(keys, "") as Shape<Key>;
 }
 
 function shapeOf(keys: readonly NamedSchema[], prefix: string): Record<string, z.ZodType> {

@@ -222,7 +222,6 @@ const registry = group({
     default: 30,
     profiles: { responsive: 2 },
     reported: true,
-    listedAfter: "monitoring.metrics_port",
     meaning: "The interval of a health check that does not set its own.",
   }),
   healthCheckTimeoutMs: setting("registry.health_check_timeout", {
@@ -674,14 +673,12 @@ const security = group({
   highestBindingRole: setting("security.authorization.highest_binding_role", {
     schema: z.enum(["viewer", "operator", "admin"]),
     default: null,
-    listedAfter: "security.authorization.require_agent_tokens",
     meaning:
       "The highest role that a [service binding](../operation/SECURITY.md#service-bindings) may have. Without this key, the entrypoint `Api` refuses every call.",
   }),
   requiresAgentTokens: setting("security.authorization.require_agent_tokens", {
     schema: z.boolean(),
     default: true,
-    listedAfter: "security.authorization.rbac_enabled",
     meaning:
       "With `false`, an operator's token can add a cluster or a tunnel that receives a service's [`request_headers`](../operation/SECURITY.md#protect-request-headers-from-registered-clusters), and so read them.",
   }),
@@ -830,19 +827,16 @@ export const NODE_SETTINGS = group({
   certFile: setting("security.cert_file", {
     schema: pemFile,
     default: null,
-    listedAfter: "security.tls_enabled",
     meaning: "A node's certificate chain, as a PEM file.",
   }),
   keyFile: setting("security.key_file", {
     schema: pemFile,
     default: null,
-    listedAfter: "security.tls_enabled",
     meaning: "A node's private key, as a PEM file.",
   }),
   caFile: setting("security.ca_file", {
     schema: pemFile,
     default: null,
-    listedAfter: "security.tls_enabled",
     meaning: "Additional certificate authorities that a node trusts.",
   }),
 });

@@ -38,7 +38,6 @@ interface TokenOptions {
   readonly verb: readonly string[];
   readonly audience?: string;
   readonly expires?: string;
-  readonly expiresIn?: string;
   readonly keyFile?: string;
   readonly config?: string;
   readonly stateDir: string;
@@ -103,7 +102,6 @@ export function tokenCommand(command: Command): Command {
       "--expires <time>",
       "lifetime, such as 30m or 90d (default: 12h, for an agent 365d, but at most the configured limit)",
     )
-    .addOption(new Option("--expires-in <time>").hideHelp())
     .option("--key-file <file>", "private key that signs it (PEM or JWK: Ed25519, RSA, P-256), instead of the secret")
     .option("--config <file>", "node or federation file whose secret signs it")
     .addOption(stateDirOption())
@@ -145,10 +143,10 @@ async function issue(options: TokenOptions): Promise<void> {
       role,
     ),
   };
-  const expiresInMs = lifetime(options.expires ?? options.expiresIn, security, { role, ...limits });
+  const expiresInMs = lifetime(options.expires, security, { role, ...limits });
   const token = await issueToken(signer, security, { role, subject, expiresInMs, audience, ...limits });
   const expiresAt = new Date(Date.now() + expiresInMs).toISOString();
-  if (clusters && security.serviceTokenExpiryMs === null && (options.expires ?? options.expiresIn) === undefined)
+  if (clusters && security.serviceTokenExpiryMs === null && options.expires === undefined)
     progress(`the token expires at ${expiresAt}; ${wayToLonger(security.rbacEnabled, null)}`);
   print(options.json, { token, role, subject, ...limits, expires_at: expiresAt }, () => token);
 }
