@@ -41,7 +41,7 @@ jobs:
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 20 --jobs 4 --hubs 6 --regions 5 --minutes 3 --faults none --demand 0.7
           - npm run simulate -- --seed "$(date +%y%m%d)000" --seeds 500 --jobs 4 --histories --lean
           - npm run simulate -- --seed "$(date +%y%m%d)000" --seeds 200 --jobs 4 --histories --slow
-          - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 6 --minutes 2 --faults old-version,storage-loss --old-protocol 15
+          - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 6 --minutes 2 --faults old-version,storage-loss
           - npm run simulate -- --seed "$(date +%y%m%d)000" --seeds 100 --jobs 4 --turnover --lean
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0

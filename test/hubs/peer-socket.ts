@@ -4,7 +4,7 @@ import type { HubIdentity } from "../../hub-core/base/types.ts";
 import { DecodeError } from "../../hub-core/base/wire/codec.ts";
 import { decodeFrame, encodeFrames } from "../../hub-core/base/wire/frame.ts";
 import type { Message, MessageOf } from "../../hub-core/base/wire/messages.ts";
-import { OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { HELLO_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { RECORD_KINDS } from "../../hub-core/features.ts";
 import { until } from "../planet/local-planet.ts";
 import { PEER_KEY, type Region, SOON } from "./region.ts";
@@ -50,7 +50,7 @@ export class PeerSocket {
   }
 
   greet(versions: { oldestVersion: number; newestVersion: number }): void {
-    this.say({ kind: "hello", ...versions, hub: this.#self, incarnation: 1, instance: 4_711 }, OLDEST_VERSION);
+    this.say({ kind: "hello", ...versions, hub: this.#self, incarnation: 1, instance: 4_711 }, HELLO_VERSION);
   }
 
   say(message: Message, version: number): void {

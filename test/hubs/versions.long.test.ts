@@ -5,13 +5,12 @@ import { type Message, message } from "../../hub-core/base/wire/messages.ts";
 import { partsOf } from "../../hub-core/base/wire/parts.ts";
 import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { until } from "../planet/local-planet.ts";
-import { OLDER_PROTOCOL } from "../released/protocols.ts";
 import { everyoneAlive, registration, sendTestMessage } from "./answers.ts";
 import { PeerSocket } from "./peer-socket.ts";
 import { call, type Planet, type Region, SOON } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
 
-const HELD_BACK: Readonly<Record<string, number>> = { "us-east": OLDER_PROTOCOL, "eu-west": NEWEST_VERSION };
+const HELD_BACK: Readonly<Record<string, number>> = { "us-east": OLDEST_VERSION, "eu-west": NEWEST_VERSION };
 
 let planet: Planet;
 let us: Region;
@@ -41,7 +40,7 @@ test("regions of two protocol versions join, and each link speaks the newest tha
     return Object.fromEntries(links.map(({ peer, protocol_version }) => [peer, protocol_version]));
   };
   expect(await versionsAt(eu, "regional-eu")).toMatchObject({
-    "global-hub": OLDER_PROTOCOL,
+    "global-hub": OLDEST_VERSION,
     "local-lon": NEWEST_VERSION,
   });
 });
@@ -102,7 +101,7 @@ test("a frame of a version that we do not know is dropped and counted, and the l
   peer.greet({ oldestVersion: OLDEST_VERSION, newestVersion: NEWEST_VERSION });
   await peer.heard("hello");
   peer.sendBytes(Uint8Array.of(0x4d, NEWEST_VERSION + 1, 0));
-  peer.say({ kind: "ping", seq: 5, coordinate: null, updates: [] }, OLDER_PROTOCOL);
+  peer.say({ kind: "ping", seq: 5, coordinate: null, updates: [] }, OLDEST_VERSION);
   expect(await peer.heard("ack")).toMatchObject({ seq: 5 });
   const { body } = await call(us, "/hubs/global-hub/metrics", { role: "viewer" });
   expect(String(body)).toMatch(/federation_frames_rejected_total\{[^}]*reason="undecodable"[^}]*\} 1/);

@@ -452,16 +452,16 @@ export const MESSAGES: Samples<Message> = {
       incarnation: 5,
       instance: 6,
     },
-    bytes: { 1: "0101020161020162c09fab03c0a8a50401016301640506" },
+    bytes: { 17: "0101020161020162c09fab03c0a8a50401016301640506" },
   },
-  goodbye: { sample: { reason: "protocol" }, bytes: { 1: "0206" } },
+  goodbye: { sample: { reason: "protocol" }, bytes: { 17: "0206" } },
   ping: {
     sample: {
       seq: 1,
       coordinate: { position: [2.5, 3.5, 4.5, 5.5, 6.5, 7.5, 8.5, 9.5], height: 10.5, adjustment: 11.5, error: 12.5 },
       updates: [{ kind: "left", hubId: "a", incarnation: 13 }],
     },
-    bytes: { 1: "0a010132465a6e82019601aa01be01d201e601c413010401610d" },
+    bytes: { 17: "0a010132465a6e82019601aa01be01d201e601c413010401610d" },
   },
   ack: {
     sample: {
@@ -469,10 +469,10 @@ export const MESSAGES: Samples<Message> = {
       coordinate: { position: [2.5, 3.5, 4.5, 5.5, 6.5, 7.5, 8.5, 9.5], height: 10.5, adjustment: 11.5, error: 12.5 },
       updates: [{ kind: "left", hubId: "a", incarnation: 13 }],
     },
-    bytes: { 1: "0b010132465a6e82019601aa01be01d201e601c413010401610d" },
+    bytes: { 17: "0b010132465a6e82019601aa01be01d201e601c413010401610d" },
   },
-  "ping-request": { sample: { seq: 1, target: "a" }, bytes: { 1: "0c010161" } },
-  relayed: { sample: { seq: 1, heard: true }, bytes: { 1: "0d0101" } },
+  "ping-request": { sample: { seq: 1, target: "a" }, bytes: { 17: "0c010161" } },
+  relayed: { sample: { seq: 1, heard: true }, bytes: { 17: "0d0101" } },
   news: {
     sample: {
       updates: [
@@ -504,16 +504,15 @@ export const MESSAGES: Samples<Message> = {
       ],
     },
     bytes: {
-      1: "0e05010161020162c08db701c096b1020101630164030401016e82019601aa01be01d201e601fa018e02a2029c18020168120169011303016a1404016b1505016c1617",
-      2: "0e05010161020162c08db701c096b1020101630164030401016e82019601aa01be01d201e601fa018e02a2029c1801016501660101671011020168120169011303016a1404016b1505016c1617",
+      17: "0e05010161020162c08db701c096b1020101630164030401016e82019601aa01be01d201e601fa018e02a2029c1801016501660101671011020168120169011303016a1404016b1505016c1617",
     },
   },
-  "view-digest": { sample: { digest: [67305985, 134678021], answer: true }, bytes: { 1: "0f010203040506070801" } },
+  "view-digest": { sample: { digest: [67305985, 134678021], answer: true }, bytes: { 17: "0f010203040506070801" } },
   view: {
     sample: { members: [{ kind: "left", hubId: "a", incarnation: 1 }], last: true },
-    bytes: { 1: "10010401610101" },
+    bytes: { 17: "10010401610101" },
   },
-  "join-refused": { sample: { code: "capacity_exhausted", limit: 1 }, bytes: { 1: "110001" } },
+  "join-refused": { sample: { code: "capacity_exhausted", limit: 1 }, bytes: { 17: "110001" } },
   "gossip-push": {
     sample: {
       number: 1,
@@ -542,30 +541,24 @@ export const MESSAGES: Samples<Message> = {
         },
       ],
     },
-    bytes: {
-      1: "1e01020301016104016202010503016306070809",
-      11: "1e010203010161040162020105030163060701640809",
-      12: "1e01020301016104016202010503016306070164080901",
-      14: "1e0102030101610401620201050301630607016400080901",
-      15: "1e010203010161040162020105030163060701640000080901",
-    },
+    bytes: { 17: "1e010203010161040162020105030163060701640000080901" },
   },
   "gossip-have": {
     sample: { number: 1, ack: { upTo: 2, mask: 3 }, origins: [{ origin: "a", seqs: [4] }] },
-    bytes: { 1: "1f0102030101610104" },
+    bytes: { 17: "1f0102030101610104" },
   },
-  "gossip-graft": { sample: { ids: [{ origin: "a", seq: 1 }] }, bytes: { 1: "2001016101" } },
-  "gossip-prune": { sample: { origins: ["a"] }, bytes: { 1: "21010161" } },
-  "gossip-ack": { sample: { ack: { upTo: 1, mask: 2 } }, bytes: { 1: "220102" } },
-  "gossip-sent": { sample: { number: 1 }, bytes: { 1: "2301" } },
-  "gossip-digest": { sample: { first: 1, second: 2, isLean: true }, bytes: { 1: "240102", 12: "24010201" } },
+  "gossip-graft": { sample: { ids: [{ origin: "a", seq: 1 }] }, bytes: { 17: "2001016101" } },
+  "gossip-prune": { sample: { origins: ["a"] }, bytes: { 17: "21010161" } },
+  "gossip-ack": { sample: { ack: { upTo: 1, mask: 2 } }, bytes: { 17: "220102" } },
+  "gossip-sent": { sample: { number: 1 }, bytes: { 17: "2301" } },
+  "gossip-digest": { sample: { first: 1, second: 2, isLean: true }, bytes: { 17: "24010201" } },
   "gossip-vector": {
     sample: { after: "a", through: "b", entries: [{ origin: "c", upTo: 1 }] },
-    bytes: { 1: "2501016101016201016301" },
+    bytes: { 17: "2501016101016201016301" },
   },
-  "gossip-vector-next": { sample: { after: "a" }, bytes: { 1: "260161" } },
-  "gossip-advance": { sample: { entries: [{ origin: "a", upTo: 1 }] }, bytes: { 1: "2701016101" } },
-  "gossip-want": { sample: { entries: [{ origin: "a", upTo: 1 }] }, bytes: { 1: "2801016101" } },
+  "gossip-vector-next": { sample: { after: "a" }, bytes: { 17: "260161" } },
+  "gossip-advance": { sample: { entries: [{ origin: "a", upTo: 1 }] }, bytes: { 17: "2701016101" } },
+  "gossip-want": { sample: { entries: [{ origin: "a", upTo: 1 }] }, bytes: { 17: "2801016101" } },
   "gossip-range": {
     sample: {
       number: 1,
@@ -596,19 +589,13 @@ export const MESSAGES: Samples<Message> = {
       ],
       isOutline: true,
     },
-    bytes: {
-      1: "290102030161040501016206016302010703016408090a",
-      11: "2901020301610405010162060163020107030164080901650a",
-      12: "2901020301610405010162060163020107030164080901650a01",
-      14: "290102030161040501016206016302010703016408090165000a01",
-      15: "29010203016104050101620601630201070301640809016500000a01",
-    },
+    bytes: { 17: "29010203016104050101620601630201070301640809016500000a01" },
   },
   "test-receipts": {
     sample: { number: 1, receipts: [{ messageId: "a", origin: "b", hubId: "c", afterMs: 2, hops: 3, handOvers: 4 }] },
-    bytes: { 1: "2d0101016101620163020304" },
+    bytes: { 17: "2d0101016101620163020304" },
   },
-  "test-receipts-ack": { sample: { number: 1 }, bytes: { 1: "2e01" } },
+  "test-receipts-ack": { sample: { number: 1 }, bytes: { 17: "2e01" } },
   assign: {
     sample: {
       assignment: 1,
@@ -620,32 +607,27 @@ export const MESSAGES: Samples<Message> = {
         { kind: "tombstone", clusterId: "c", incarnation: 3, deletedAt: 4, offer: "d", removal: null, usedSince: 0 },
       ],
     },
-    bytes: {
-      1: "3201016101620201010301630304",
-      11: "32010161016202010103016303040164",
-      14: "3201016101620201010301630304016400",
-      15: "320101610162020101030163030401640000",
-    },
+    bytes: { 17: "320101610162020101030163030401640000" },
   },
   assigned: {
     sample: { assignment: 1, from: "a", to: "b", hops: 2, taken: ["c"], refused: ["d"] },
-    bytes: { 1: "33010161016202010163010164" },
+    bytes: { 17: "33010161016202010163010164" },
   },
   "message-part": {
     sample: { id: 1, index: 2, count: 3, bytes: Uint8Array.of(4, 255) },
-    bytes: { 2: "040102030204ff" },
+    bytes: { 17: "040102030204ff" },
   },
   "stand-in": {
     sample: { leadership: { group: "a", parent: "b", above: "c", term: 1, since: 2 } },
-    bytes: { 2: "03016101620101630102" },
+    bytes: { 17: "03016101620101630102" },
   },
   "raft-vote": {
     sample: { group: "a", lineage: 1, from: 2, to: 3, term: 4, pre: true, transfer: false, lastIndex: 5, lastTerm: 6 },
-    bytes: { 2: "4601610102030401000506" },
+    bytes: { 17: "4601610102030401000506" },
   },
   "raft-voted": {
     sample: { group: "a", lineage: 1, from: 2, to: 3, term: 4, pre: true, granted: false },
-    bytes: { 2: "470161010203040100" },
+    bytes: { 17: "470161010203040100" },
   },
   "raft-append": {
     sample: {
@@ -662,15 +644,15 @@ export const MESSAGES: Samples<Message> = {
       proposers: ["b"],
       quiesce: true,
     },
-    bytes: { 2: "4801610102030405060708010209ff01016201" },
+    bytes: { 17: "4801610102030405060708010209ff01016201" },
   },
   "raft-appended": {
     sample: { group: "a", lineage: 1, from: 2, to: 3, term: 4, match: 5, round: 6 },
-    bytes: { 2: "490161010203040506" },
+    bytes: { 17: "490161010203040506" },
   },
   "raft-append-refused": {
     sample: { group: "a", lineage: 1, from: 2, to: 3, term: 4, prevIndex: 5, index: 6, conflictTerm: 7, round: 8 },
-    bytes: { 2: "4a01610102030405060708" },
+    bytes: { 17: "4a01610102030405060708" },
   },
   "raft-snapshot": {
     sample: {
@@ -686,20 +668,20 @@ export const MESSAGES: Samples<Message> = {
       part: Uint8Array.of(9, 255),
       round: 10,
     },
-    bytes: { 2: "4b016101020304050607080209ff0a" },
+    bytes: { 17: "4b016101020304050607080209ff0a" },
   },
   "raft-snapshot-ack": {
     sample: { group: "a", lineage: 1, from: 2, to: 3, term: 4, index: 5, offset: 6 },
-    bytes: { 2: "4c0161010203040506" },
+    bytes: { 17: "4c0161010203040506" },
   },
-  "raft-timeout-now": { sample: { group: "a", lineage: 1, from: 2, to: 3, term: 4 }, bytes: { 2: "4d016101020304" } },
+  "raft-timeout-now": { sample: { group: "a", lineage: 1, from: 2, to: 3, term: 4 }, bytes: { 17: "4d016101020304" } },
   "raft-read": {
     sample: { group: "a", lineage: 1, from: 2, to: 3, term: 4, ids: [5] },
-    bytes: { 2: "4e0161010203040105" },
+    bytes: { 17: "4e0161010203040105" },
   },
   "raft-read-index": {
     sample: { group: "a", lineage: 1, from: 2, to: 3, term: 4, ids: [5], index: 6, have: 7, need: 8 },
-    bytes: { 2: "4f016101020304010501060708" },
+    bytes: { 17: "4f016101020304010501060708" },
   },
   "raft-forward": {
     sample: {
@@ -803,7 +785,7 @@ export const MESSAGES: Samples<Message> = {
       ],
     },
     bytes: {
-      2: "500161010203040c0162050607080101630164010168035b315d010b0101690c01016a016b0d0e0f1001016c016d02017101130101721401731516171801017401750301791b017a1c1d1e1f0101610162040166016722232425010168016905016d016e28292a2b01016f0170072e01742f3031320101750176080501017a3502016136030162370401630503010164035b315d01016501020166030167016838393a3b010169016a093e016e3f40414201016f01700601744546474801017501760a017a010161035b315d014b4c4d4e01624f50515201016301640b016801690101016a00016b5556575801016c016d0c0171",
+      17: "500161010203040c0162050607080101630164010168035b315d010b0101690c01016a016b0d0e0f1001016c016d02017101130101721401731516171801017401750301791b017a1c1d1e1f0101610162040166016722232425010168016905016d016e28292a2b01016f0170072e01742f3031320101750176080501017a3502016136030162370401630503010164035b315d01016501020166030167016838393a3b010169016a093e016e3f40414201016f01700601744546474801017501760a017a010161035b315d014b4c4d4e01624f50515201016301640b016801690101016a00016b5556575801016c016d0c0171",
     },
   },
   "raft-forward-refused": {
@@ -818,15 +800,15 @@ export const MESSAGES: Samples<Message> = {
       have: 7,
       need: 8,
     },
-    bytes: { 2: "51016101020304010506020708" },
+    bytes: { 17: "51016101020304010506020708" },
   },
   "group-relay": {
     sample: { group: "a", from: "b", to: "c", hops: 1, message: Uint8Array.of(2, 255) },
-    bytes: { 2: "5a016101620163010202ff" },
+    bytes: { 17: "5a016101620163010202ff" },
   },
   "raft-traced": {
     sample: { group: "a", lineage: 1, from: 2, to: 3, term: 4, traces: ["b"] },
-    bytes: { 3: "52016101020304010162" },
+    bytes: { 17: "52016101020304010162" },
   },
   "gossip-loads": {
     sample: {
@@ -847,7 +829,7 @@ export const MESSAGES: Samples<Message> = {
         },
       ],
     },
-    bytes: { 6: "2a010203010161040162cc08060196010801ec0eb4100b0c0d" },
+    bytes: { 17: "2a010203010161040162cc08060196010801ec0eb4100b0c0d" },
   },
   "opinion-request": {
     sample: {
@@ -860,18 +842,18 @@ export const MESSAGES: Samples<Message> = {
       timeoutMs: 3,
       options: { method: "e", host: "f", headers: [{ name: "g", value: "[1]" }], status: [4], bodyContains: "h" },
     },
-    bytes: { 8: "340161016201016302016403010165010166010167035b315d0104010168" },
+    bytes: { 17: "340161016201016302016403010165010166010167035b315d0104010168" },
   },
   opinion: {
     sample: { from: "a", to: "b", hops: 1, clusterId: "c", request: 2, passes: true, detail: "d" },
-    bytes: { 8: "350161016201016302010164" },
+    bytes: { 17: "350161016201016302010164" },
   },
   "claims-wanted": {
     sample: { lookup: 1, clusterId: "b", withServices: true },
-    bytes: { 12: "3601016201" },
+    bytes: { 17: "3601016201" },
   },
   claims: {
     sample: { lookup: 1, claims: [{ origin: "b", key: "c", body: { kind: "withdrawn", incarnation: 2 } }] },
-    bytes: { 12: "37010101016201630902" },
+    bytes: { 17: "37010101016201630902" },
   },
 };

@@ -3,7 +3,7 @@ import { CORE_KINDS, type RecordBody, recordBody } from "../../hub-core/base/wir
 import { type Codec, decode, encode } from "../../hub-core/base/wire/codec.ts";
 import { encodeFrames } from "../../hub-core/base/wire/frame.ts";
 import { type Message, message, messageSince } from "../../hub-core/base/wire/messages.ts";
-import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { HELLO_VERSION, NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { Kinds } from "../../hub-core/catalog/registry/records/kinds.ts";
 import { RECORD_KINDS } from "../../hub-core/features.ts";
 import { MESSAGES, RECORDS } from "./wire-samples.ts";
@@ -26,7 +26,7 @@ function encodings<T>(codec: Codec<T>, value: T, firstVersion: number): Record<n
 test.each(Object.entries(RECORDS))("WIRE-12: the record %s keeps its bytes", (kind, { sample, bytes }) => {
   const record = { kind, ...sample };
   const body = kind in CORE_KINDS ? (record as RecordBody) : new Kinds(RECORD_KINDS).carry(record).body;
-  expect(encodings(recordBody, body, OLDEST_VERSION)).toEqual(bytes);
+  expect(encodings(recordBody, body, 1)).toEqual(bytes);
 });
 
 test.each(Object.entries(MESSAGES))("WIRE-12: the message %s keeps its bytes", (kind, { sample, bytes }) => {
@@ -36,9 +36,9 @@ test.each(Object.entries(MESSAGES))("WIRE-12: the message %s keeps its bytes", (
 
 test("WIRE-12: a frame keeps its header", () => {
   const { sample, bytes } = MESSAGES.hello;
-  for (let version = OLDEST_VERSION; version <= NEWEST_VERSION; version++) {
+  for (const version of [HELLO_VERSION, OLDEST_VERSION, NEWEST_VERSION]) {
     const { frames } = encodeFrames([{ kind: "hello", ...sample }], { version, maxBytes: 65_536, compression: false });
-    expect(frames.map(hex)).toEqual([hex(Uint8Array.of(0x4d, version, 0)) + bytes[1]]);
+    expect(frames.map(hex)).toEqual([hex(Uint8Array.of(0x4d, version, 0)) + bytes[17]]);
   }
 });
 
@@ -47,7 +47,7 @@ test("WIRE-12: a new kind needs a new protocol version, because released hubs wo
     // Tag 9 is the withdrawal that older versions get in place of a record.
     Object.entries(bytes).some(([version, text]) => Number(version) <= 11 && !/^09(00)?$/.test(text));
   expect(Object.values(RECORDS).filter(isReleased)).toHaveLength(23);
-  expect(Object.values(MESSAGES).filter(isReleased)).toHaveLength(45);
+  expect(Object.values(MESSAGES).filter(({ bytes }) => 17 in bytes)).toHaveLength(47);
 });
 
 test("WIRE-12: NEWEST_VERSION in versions.ts covers every message, so that links can send it", () => {

@@ -1,7 +1,6 @@
 /** The command line of the simulator. */
 import { parseArgs } from "node:util";
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import { RELEASED_PROTOCOLS } from "../released/protocols.ts";
 import { parseFaults } from "./faults/plan.ts";
 import { HISTORY_FAULTS, type HistoryOptions } from "./histories.ts";
 import { PROFILES, type Profile } from "./hub-settings.ts";
@@ -18,7 +17,6 @@ export interface CliOptions {
   readonly faults: ReadonlySet<string>;
   readonly exactly: boolean;
   readonly every: DurationMs | null;
-  readonly oldProtocol: number | null;
   readonly clusters: number | null;
   readonly stateWrites: number | null;
   readonly clients: number | null;
@@ -50,7 +48,6 @@ export const USAGE = `npm run simulate -- [options]
   --faults LIST   all, none, months, or names separated by commas (default all); a seed draws a subset
   --exactly       every named fault, not a subset
   --every N       mean seconds between two faults (default: drawn, 2 to 30)
-  --old-protocol N  the protocol of old hubs, one of ${RELEASED_PROTOCOLS.join(", ")} (default: drawn, mostly the last)
   --profile P     ${PROFILES.join(" or ")} (default responsive)
   --clusters N    clusters in the federation (default: as many as hubs)
   --state-writes N  writes of eventual state per minute (default 60)
@@ -100,7 +97,6 @@ export function parseCli(args: readonly string[]): CliOptions | string {
       faults: { type: "string", default: "all" },
       exactly: { type: "boolean", default: false },
       every: { type: "string" },
-      "old-protocol": { type: "string" },
       profile: { type: "string", default: "responsive" },
       clusters: { type: "string" },
       "state-writes": { type: "string" },
@@ -142,9 +138,6 @@ export function parseCli(args: readonly string[]): CliOptions | string {
   const actions = values.actions?.split(",").map((name) => name.trim()) ?? ALL_ACTIONS;
   if (actions.some((name) => !ALL_ACTIONS.includes(name)))
     return `--actions ${values.actions}: some of ${ALL_ACTIONS.join(", ")}`;
-  const oldProtocol = values["old-protocol"] === undefined ? null : Number(values["old-protocol"]);
-  if (oldProtocol !== null && !RELEASED_PROTOCOLS.includes(oldProtocol))
-    return `--old-protocol ${values["old-protocol"]}: one of ${RELEASED_PROTOCOLS.join(", ")}`;
   const { turnover, slow } = values;
   if (slow && (!values.histories || turnover || values.nodes || values.group))
     return "--slow needs --histories and regions of Durable Objects, so leave out --group, --nodes and --turnover";
@@ -186,7 +179,6 @@ export function parseCli(args: readonly string[]): CliOptions | string {
     faults: faults.names,
     exactly,
     every,
-    oldProtocol,
     clusters,
     stateWrites,
     clients,

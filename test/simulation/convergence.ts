@@ -97,11 +97,10 @@ function officesDiffer(world: World): string | null {
 
 /** In a large region, only the parent and its first two children hold the whole catalog again. */
 export function rolesDiffer(world: World): string | null {
-  const hasOldHub = world.hubs.some(({ protocolVersion }) => protocolVersion !== null);
   for (const hub of world.hubs) {
     const { tier, parent } = hub.identity;
     const before = world.hubs.filter(({ id, identity }) => identity.parent === parent && id < hub.id);
-    const isToBeLean = hub.config.hasLeanHubs === true && tier === "local" && before.length >= 2 && !hasOldHub;
+    const isToBeLean = hub.config.hasLeanHubs === true && tier === "local" && before.length >= 2;
     if (world.inspect(hub)?.isLean !== isToBeLean) return `${hub.id} should be ${isToBeLean ? "lean" : "full"}`;
   }
   return null;

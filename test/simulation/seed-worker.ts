@@ -29,7 +29,6 @@ export async function runSeed(
     faults: options.faults,
     exactly: options.exactly,
     every: options.every,
-    oldProtocol: options.oldProtocol,
     operator: options.operator,
     singleActive: options.singleActive,
     ...(options.clusters === null ? {} : { clusters: options.clusters }),

@@ -1,9 +1,7 @@
 /** Runs one seed: start, settle, inject faults while checking invariants, heal, converge and restart. */
 
 import { type DurationMs, invariant } from "../../hub-core/base/types.ts";
-import { OCCUPANCY_SINCE } from "../../hub-core/base/wire/versions.ts";
 import { STAY_FULL_MS } from "../../hub-core/hub/lean/role.ts";
-import { ACTIVE_SINCE, REPLACED_SINCE } from "../../hub-core/services/versions.ts";
 import type { Tally } from "../histories/workload.ts";
 import { convergenceBound, returnBound } from "./bounds.ts";
 import { Groups } from "./consensus/groups.ts";
@@ -14,7 +12,6 @@ import { type Failure, Violation } from "./failure.ts";
 import { Theatre } from "./faults/fault.ts";
 import { DAY_MS, MONTH_FAULTS } from "./faults/months.ts";
 import { describePlan, drawPlan, unleash } from "./faults/plan.ts";
-import { drawOldVersion } from "./faults/processes.ts";
 import { Histories, type HistoryOptions } from "./histories.ts";
 import { reportedErrors, untrueIncidents } from "./incidents.ts";
 import { inspect } from "./inspector.ts";
@@ -57,8 +54,6 @@ export interface SimulationOptions {
   readonly exactly?: boolean;
   /** Mean time between two strikes; null: drawn by the seed. */
   readonly every?: DurationMs | null;
-  /** The protocol of old hubs. By default, the seed draws a released one. */
-  readonly oldProtocol?: number | null;
   readonly clusters?: number;
   /** Total rate of writes to eventual keys. */
   readonly stateWritesPerMinute?: number;
@@ -118,7 +113,6 @@ export function simulate(options: SimulationOptions, kind: MachineKind<Machine>)
   const trace = new Trace(options.print ? { print: options.print } : {});
   const topology = options.nodes ? asNodes(options.topology) : options.topology;
   const world = new World({ seed: options.seed, topology, kind, trace });
-  world.oldVersion = options.oldProtocol ?? drawOldVersion(world.random("old version"), oldestVersionFor(options));
   if (options.nodes) introduceSeeds(world);
   const plan = drawPlan(options.faults, world.random("plan"), options.exactly ?? false, options.every ?? null);
   let convergedAfterMs: DurationMs | null = null;
@@ -143,15 +137,6 @@ export function simulate(options: SimulationOptions, kind: MachineKind<Machine>)
     waits: stage.consultation?.waits() ?? [],
     histories: histories?.workload.tally() ?? null,
   };
-}
-
-/** Returns the first protocol that promises everything that the run checks. */
-function oldestVersionFor({ histories, turnover, operator }: SimulationOptions): number {
-  if (histories || turnover) return OCCUPANCY_SINCE;
-  // Earlier protocols have neither canaries nor active clusters, and hubs refuse both while one is in use.
-  // A build without replaced versions refuses this build's storage. Runs without hotfixes still cover its protocol.
-  if (operator) return operator.includes("hotfix") ? REPLACED_SINCE : ACTIVE_SINCE;
-  return 0;
 }
 
 export function outcomeOf(world: World, plan: string, failure: Failure | null): Outcome {

@@ -14,7 +14,6 @@ import type { Request } from "../../hub-core/hub/requests/requests.ts";
 import type { Post, PostOutcome } from "../../hub-core/services/notifications/index.ts";
 import type { DnsCall, DnsOutcome } from "../../hub-core/sites/dns/calls.ts";
 import type { OutsideCheck, OutsideResult } from "../../hub-core/sites/outside/check.ts";
-import { OLDER_PROTOCOL } from "../released/protocols.ts";
 import { VirtualClock } from "./clock/virtual-clock.ts";
 import { LostDisks } from "./lost-disks.ts";
 import type { Insight, Machine, MachineKind, ReplicaView, Usage, Versions } from "./machine.ts";
@@ -64,8 +63,6 @@ export class World<M extends Machine = Machine> implements Surroundings {
   readonly runner: Runner;
   readonly processor = new Processor();
   readonly lostDisks: LostDisks = new LostDisks(this);
-  /** The protocol of a hub that the fault `old-version` rolls back. */
-  oldVersion: number = OLDER_PROTOCOL;
   recallAgent: (hub: SimHub, clusterId: string) => void = () => undefined;
   /** Answers health checks; the population replaces it. */
   answerCheck: (hub: SimHub, check: Check) => { after: DurationMs; outcome: CheckOutcome } = () => ({

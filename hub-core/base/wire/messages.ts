@@ -6,27 +6,29 @@ import { membershipMessages } from "./membership-messages.ts";
 import { claimMessages, opinionMessages, registryMessages } from "./registry-messages.ts";
 
 /**
- * All messages, by the protocol version that introduced them. An older peer rejects any frame that contains a newer
- * message.
+ * All messages, by the first supported protocol version that has them. A peer rejects any frame that contains a message
+ * of a later version than its own.
  * Tags are never reused: link 1–9, membership 10–29, gossip 30–49, registry 50–69, consensus 70–99, state 100–119.
  */
 const BY_VERSION = {
-  1: { ...linkMessages, ...membershipMessages, ...gossipMessages, ...receiptMessages, ...registryMessages },
-  2: { ...partMessages, ...standInMessages, ...consensusMessages, ...relayMessages },
-  3: { ...traceMessages },
-  6: { ...loadMessages },
-  8: { ...opinionMessages },
-  12: { ...claimMessages },
+  17: {
+    ...linkMessages,
+    ...partMessages,
+    ...standInMessages,
+    ...membershipMessages,
+    ...gossipMessages,
+    ...receiptMessages,
+    ...loadMessages,
+    ...registryMessages,
+    ...opinionMessages,
+    ...claimMessages,
+    ...consensusMessages,
+    ...relayMessages,
+    ...traceMessages,
+  },
 } as const;
 
-export const message = union({
-  ...BY_VERSION[1],
-  ...BY_VERSION[2],
-  ...BY_VERSION[3],
-  ...BY_VERSION[6],
-  ...BY_VERSION[8],
-  ...BY_VERSION[12],
-});
+export const message = union({ ...BY_VERSION[17] });
 
 export type Message = Decoded<typeof message>;
 export type MessageOf<K extends Message["kind"]> = Extract<Message, { kind: K }>;
@@ -37,7 +39,7 @@ const versions = new Map(
   ),
 );
 
-/** Returns the protocol version that introduced a message kind. */
+/** Returns the first supported protocol version that has a message kind. */
 export function messageSince(kind: Message["kind"]): number {
   return versions.get(kind) as number;
 }

@@ -1,9 +1,4 @@
-/**
- * Faults of a single process: crashes at any point of a step, evictions, freezes, faulty timers and clocks, and old
- * versions.
- */
-import type { Random } from "../../../hub-core/base/random.ts";
-import { OLDER_PROTOCOL, RELEASED_PROTOCOLS } from "../../released/protocols.ts";
+import { OLDEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { failoverBound } from "../bounds.ts";
 import type { CrashPoint, DeathKind, SimHub } from "../sim-hub.ts";
 import type { Fault, Theatre } from "./fault.ts";
@@ -140,19 +135,13 @@ export const clockJump: Fault = {
   },
 };
 
-/** Draws a released protocol from `oldest` on. Most updates begin at the previous release. */
-export function drawOldVersion(random: Random, oldest: number): number {
-  const earlier = RELEASED_PROTOCOLS.filter((version) => version >= oldest && version < OLDER_PROTOCOL);
-  return (random.below(4) === 0 ? random.pick(earlier) : undefined) ?? OLDER_PROTOCOL;
-}
-
+/** Restarts a hub with the oldest protocol version that is supported, and later with the newest again. */
 export const oldVersion: Fault = {
   name: "old-version",
   strike: (theatre) => {
     const hub = theatre.victim();
     if (!hub || hub.protocolVersion !== null) return false;
-    restartAs(theatre, hub, theatre.world.oldVersion);
-    theatre.world.marks.reach(`old-protocol:${theatre.world.oldVersion}`);
+    restartAs(theatre, hub, OLDEST_VERSION);
     theatre.endAfter(theatre.between(10_000, 5 * MINUTE_MS), () => restartAs(theatre, hub, null));
     return true;
   },

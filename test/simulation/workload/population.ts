@@ -3,7 +3,6 @@
 import type { Check } from "../../../hub-core/base/machine/outbox.ts";
 import type { Random } from "../../../hub-core/base/random.ts";
 import { type DurationMs, unreachable } from "../../../hub-core/base/types.ts";
-import { DECISIONS_SINCE } from "../../../hub-core/base/wire/versions.ts";
 import type { CheckOutcome } from "../../../hub-core/hub/contract.ts";
 import type { World } from "../world.ts";
 import { route, testMessage } from "./requests.ts";
@@ -110,7 +109,7 @@ function answerCheck(
 /** Describes an acknowledged change that some hub lacks, or returns null. */
 function complaint(world: World, tenants: readonly Tenant[]): string | null {
   // The drain or undrain with the latest stamp wins. Wrong clocks change that order, and early protocols lack the stamps.
-  const disorders = ["clock-jump", "clock-step", ...(world.oldVersion < DECISIONS_SINCE ? ["old-version"] : [])];
+  const disorders = ["clock-jump", "clock-step"];
   const isOrdered = disorders.every((name) => world.marks.count(`fault:${name}`) === 0);
   for (const hub of world.hubs) {
     const { catalog, isLean } = world.inspect(hub) ?? {};
