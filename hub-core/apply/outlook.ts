@@ -34,9 +34,8 @@ export function flowsOf(present: Declaration, wanted: Declaration): Flow[] {
       for (const { prefix } of [{ prefix: "/" }, ...(old?.paths ?? []), ...(site?.paths ?? [])]) {
         const [from, to] = [before, after].map((sites) => serviceAt(sites, alike[0] as string, prefix));
         if (from === undefined || site?.redirect_to) continue;
-        const flow = flows.get(`${from}/${to ?? ""}`) ?? { from, to, hosts: new Set() };
+        const flow = flows.getOrInsertComputed(`${from}/${to ?? ""}`, () => ({ from, to, hosts: new Set() }));
         for (const host of alike) flow.hosts.add(host);
-        flows.set(`${from}/${to ?? ""}`, flow);
       }
     }
   }

@@ -14,3 +14,10 @@ test("a renewed key evicts nothing, and is evicted last", () => {
   map.trim(1);
   expect(Object.fromEntries(map)).toEqual({ a: 9 });
 });
+
+test("getOrInsert and getOrInsertComputed keep the limit, and leave an existing key as it is", () => {
+  const map = full();
+  const got = [map.getOrInsert("c", 9), map.getOrInsert("d", 4), map.getOrInsertComputed("e", () => 5)];
+  expect(got).toEqual([3, 4, 5]);
+  expect(Object.fromEntries(map)).toEqual({ c: 3, d: 4, e: 5 });
+});

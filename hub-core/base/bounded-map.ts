@@ -16,6 +16,18 @@ export class BoundedMap<K, V> extends Map<K, V> {
     return this;
   }
 
+  /** The built-in method does not call `set`, so it would ignore the limit. */
+  override getOrInsert(key: K, value: V): V {
+    return this.getOrInsertComputed(key, () => value);
+  }
+
+  override getOrInsertComputed(key: K, compute: (key: K) => V): V {
+    if (this.has(key)) return this.get(key) as V;
+    const value = compute(key);
+    this.set(key, value);
+    return value;
+  }
+
   /** Sets a key and makes it the newest. */
   renew(key: K, value: V): void {
     this.delete(key);

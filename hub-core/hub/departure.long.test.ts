@@ -52,9 +52,9 @@ test.each(["l-east-1", "r-east", "g"])("HUB-10: %s says `left`, then goodbye, th
       const messages = decodeFrame(effect.bytes, 65_536, RECORD_KINDS);
       if (messages instanceof Error) throw messages;
       const words = messages.map((m) => (m.kind === "news" ? `news ${m.updates.map(({ kind }) => kind)}` : m.kind));
-      said.set(effect.link, [...(said.get(effect.link) ?? []), ...words]);
+      said.getOrInsert(effect.link, []).push(...words);
     }
-    if (effect.kind === "close-link") said.set(effect.link, [...(said.get(effect.link) ?? []), "close"]);
+    if (effect.kind === "close-link") said.getOrInsert(effect.link, []).push("close");
   }
   expect(told.length).toBeGreaterThan(0);
   // Queued messages are sent first. The audit record of the shutdown may follow the `left`.

@@ -145,8 +145,7 @@ async function playAll(runs: readonly Run[]): Promise<Map<Run, Outcome | null>> 
   const longestFirst = runs.toSorted((a, b) => minutesOf(b) - minutesOf(a));
   await pLimit(jobs).map(longestFirst, async (run) => {
     try {
-      const mapAlone = maps.get(run.truth) ?? play({ ...run, scenario: "map" }, {});
-      maps.set(run.truth, mapAlone);
+      const mapAlone = maps.getOrInsertComputed(run.truth, () => play({ ...run, scenario: "map" }, {}));
       const { map } = await mapAlone;
       outcomes.set(run, await play(run, map));
     } catch (error) {

@@ -112,9 +112,7 @@ const scripts = new Map<string, Promise<Uint8Array>>();
 
 /** Compiles each Worker once for all the tests of a process. */
 function compiled(entry: string): Promise<Uint8Array> {
-  const script = scripts.get(entry) ?? compileWorker(entry);
-  scripts.set(entry, script);
-  return script;
+  return scripts.getOrInsertComputed(entry, () => compileWorker(entry));
 }
 
 function textsOf(env: RegionWorker["config"]["env"]): Record<string, string> {

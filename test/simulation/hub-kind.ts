@@ -83,8 +83,7 @@ const slices = new WeakMap<Hub, SliceSource>();
 function siteFeedOf(hub: Hub): FeedAnswer | null {
   const { catalog, declared } = hub.registry;
   if (!hub.catchUp.done(hub.now) || hub.lean.referral() || !declared.isComplete(hub.now)) return null;
-  const source = slices.get(hub) ?? new SliceSource(catalog);
-  slices.set(hub, source);
+  const source = slices.getOrInsertComputed(hub, () => new SliceSource(catalog));
   const { digest, rules } = hub.features.view.declarations.rules;
   const services = rules.flatMap((each) => each.services.map(({ name }) => name));
   return {

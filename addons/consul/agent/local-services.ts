@@ -136,9 +136,7 @@ export class LocalServices {
 
   #publisherOf(id: string): Publisher {
     const { context, upstream, origin } = this.#o;
-    const publisher = this.#publishers.get(id) ?? new Publisher(clusterIdOf(origin, id), upstream, context);
-    this.#publishers.set(id, publisher);
-    return publisher;
+    return this.#publishers.getOrInsertComputed(id, () => new Publisher(clusterIdOf(origin, id), upstream, context));
   }
 
   #runChecks({ id, checks }: Service, renewed: string | undefined): void {

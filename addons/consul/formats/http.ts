@@ -94,14 +94,12 @@ interface Pattern {
 const patterns = new WeakMap<Endpoints<unknown>, readonly Pattern[]>();
 
 function patternsOf(endpoints: Endpoints<unknown>): readonly Pattern[] {
-  const known = patterns.get(endpoints);
-  if (known) return known;
-  const parsed = Object.keys(endpoints).map((key) => {
-    const [expected = "", pattern = ""] = key.split(" ");
-    return { key, expected, start: pattern.replace("*", ""), hasStar: pattern.endsWith("*") };
-  });
-  patterns.set(endpoints, parsed);
-  return parsed;
+  return patterns.getOrInsertComputed(endpoints, () =>
+    Object.keys(endpoints).map((key) => {
+      const [expected = "", pattern = ""] = key.split(" ");
+      return { key, expected, start: pattern.replace("*", ""), hasStar: pattern.endsWith("*") };
+    }),
+  );
 }
 
 /** Returns null for an unknown path. Throws 405 if the path exists only with other methods. */

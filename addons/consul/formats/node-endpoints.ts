@@ -55,8 +55,8 @@ export function addHolds(
   return Promise.all(
     services.map(async (service) => {
       if (!reportsOn?.(service)) return service;
-      if (!found.has(service.name)) found.set(service.name, findHolds(service.name));
-      const hold = (await found.get(service.name))?.find(({ serviceId }) => serviceId === service.id);
+      const holds = await found.getOrInsertComputed(service.name, () => findHolds(service.name));
+      const hold = holds?.find(({ serviceId }) => serviceId === service.id);
       return hold ? { ...service, checks: [...service.checks, hold.check] } : service;
     }),
   );

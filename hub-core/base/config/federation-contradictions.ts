@@ -67,8 +67,7 @@ function sharedUrls({ regions, federation }: FederationFileInput): Contradiction
     if (url === null) return [];
     url.hostname = url.hostname.replace(/\.$/, "");
     const address = `${url.origin}${url.pathname.replace(/\/+$/, "")}`;
-    const other = first.get(address) ?? id;
-    first.set(address, other);
+    const other = first.getOrInsert(address, id);
     if (other === id) return [];
     const message = `regions ${other} and ${id} have the same url ${address}: give each region its own`;
     const path = ["regions", index, written === undefined ? "id" : "url"];

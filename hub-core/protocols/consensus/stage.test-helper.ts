@@ -259,7 +259,7 @@ export class Stage {
       const lost = this.lose(id, to, message);
       this.#carry(id, to, message, lost);
       const line = `${formatMessage(message)}${lost ? "   (lost)" : ""}`;
-      said.set(line, [...(said.get(line) ?? []), to]);
+      said.getOrInsert(line, []).push(to);
     }
     this.#tellChanges(id, before, this.#look(consensus));
     for (const [line, to] of said) this.#say(`${id} > ${to.join(" ")}`, line);

@@ -33,9 +33,8 @@ export class Gossip {
   peerUp(peer: GossipPeer, ctx: Context): void {
     const { peers, queueLimit, config, counters } = this.#state;
     counters.listening(ctx.now);
-    const known = peers.get(peer.hubId) ?? new Peer(peer, queueLimit, config.maxInFlightBytes);
+    const known = peers.getOrInsertComputed(peer.hubId, () => new Peer(peer, queueLimit, config.maxInFlightBytes));
     known.update(peer);
-    peers.set(peer.hubId, known);
     this.#transmitter.peersChanged();
     this.#antiEntropy.peerUp(known, ctx);
   }

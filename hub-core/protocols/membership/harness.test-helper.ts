@@ -315,9 +315,8 @@ export class World {
     return {
       send: (to, sent) => {
         if (!node.links.has(to)) return false;
-        const queued = node.outgoing.get(to) ?? [];
+        const queued = node.outgoing.getOrInsert(to, []);
         queued.push(sent);
-        node.outgoing.set(to, queued);
         return true;
       },
       connected: (to) => node.links.has(to),

@@ -79,7 +79,7 @@ export class Revocations {
     const prefix = key.startsWith(REVOKED_TOKENS) ? REVOKED_TOKENS : REVOKED_SUBJECTS;
     const name = key.slice(prefix.length);
     const compared = prefix + comparedName(name);
-    this.#compared.set(compared, [...(this.#compared.get(compared) ?? []), times]);
+    this.#compared.getOrInsert(compared, []).push(times);
     if (prefix === REVOKED_TOKENS) this.#tokens.set(name, until);
     else this.#subjects.set(name, { issuedUntil, until });
   }

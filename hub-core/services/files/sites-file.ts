@@ -56,11 +56,7 @@ export function parseSitesFile(
   options: Options = {},
 ): Parsed<SitesFile> {
   const files = new Map<string, Page>();
-  const pageNamed = (name: string): Page => {
-    const page = files.get(name) ?? readPage(name);
-    files.set(name, page);
-    return page;
-  };
+  const pageNamed = (name: string): Page => files.getOrInsertComputed(name, () => readPage(name));
   const read = readFile(text, env, "sites", sitesFileSchema, [], (input) => contradictions(input, pageNamed, options));
   if (!read.ok) return read;
   const declaration = declarationOf(read.value, pageNamed);

@@ -46,7 +46,7 @@ export class VanishedServices {
       const [witness] = clustersServing(serving.catalog, namespace, name);
       if (witness) {
         const { clusterId } = witness.record;
-        this.#witnesses.set(clusterId, [...(this.#witnesses.get(clusterId) ?? []), visit]);
+        this.#witnesses.getOrInsert(clusterId, []).push(visit);
         continue;
       }
       const fault = { ...NOWHERE, kind: "service", name, namespace, services: [name], hasVanished: true } as const;

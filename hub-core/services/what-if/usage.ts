@@ -91,8 +91,7 @@ export class Usages {
         from: hub.region,
         position: { ...hub.coordinates, source: "region", place: hub.region },
       } as const;
-      for (const { key, inFlight } of usages)
-        this.#byKey.set(key, [...(this.#byKey.get(key) ?? []), { ...place, inFlight }]);
+      for (const { key, inFlight } of usages) this.#byKey.getOrInsert(key, []).push({ ...place, inFlight });
     }
   }
 

@@ -481,14 +481,13 @@ export class Dns {
   }
 
   #writerOf(kept: KeptHost): Writer {
-    const writer = this.#writers.get(keyOf(kept)) ?? new Writer(this.#reports.of(kept, this.#self)?.fault ?? null);
-    this.#writers.set(keyOf(kept), writer);
-    return writer;
+    return this.#writers.getOrInsertComputed(
+      keyOf(kept),
+      () => new Writer(this.#reports.of(kept, this.#self)?.fault ?? null),
+    );
   }
 
   #budgetOf({ namespace }: KeptHost): { fullAt: Millis; limitedUntil: Millis } {
-    const budget = this.#budgets.get(namespace) ?? { fullAt: 0, limitedUntil: 0 };
-    this.#budgets.set(namespace, budget);
-    return budget;
+    return this.#budgets.getOrInsertComputed(namespace, () => ({ fullAt: 0, limitedUntil: 0 }));
   }
 }

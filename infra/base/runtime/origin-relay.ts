@@ -18,9 +18,7 @@ const relays = new Map<string, Promise<RelayLink>>();
 
 /** A relay lasts as long as the process. It trusts `authorities` in addition to the public ones. */
 export function originRelay(authorities: readonly string[] = [], mesh?: MeshClient): Promise<RelayLink> {
-  const relay = relays.get(authorities.join()) ?? open(authorities, mesh);
-  relays.set(authorities.join(), relay);
-  return relay;
+  return relays.getOrInsertComputed(authorities.join(), () => open(authorities, mesh));
 }
 
 async function open(authorities: readonly string[], mesh?: MeshClient): Promise<RelayLink> {

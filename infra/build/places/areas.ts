@@ -29,10 +29,9 @@ export function isoAreas(cities: readonly City[], airports: readonly Airport[]):
       .sort((a, b) => a.km - b.km)[0]?.city;
     if (!near) continue;
     const area = `${near.country}.${near.area}`;
-    const counts = votes.get(area) ?? new Map<string, number>();
+    const counts = votes.getOrInsertComputed(area, () => new Map<string, number>());
     const code = airport.iso_region.slice(3);
     counts.set(code, (counts.get(code) ?? 0) + 1);
-    votes.set(area, counts);
   }
   return new Map(
     [...votes].map(([area, counts]) => [area, [...counts].sort((a, b) => b[1] - a[1])[0]?.[0] ?? ""] as const),

@@ -21,8 +21,7 @@ export interface IsolateRules {
 export function separateDraws(seed: number): (subject: string) => number {
   const generators = new Map<string, Random>();
   return (subject) => {
-    const random = generators.get(subject) ?? new Random(hash32(subject, seed));
-    generators.set(subject, random);
+    const random = generators.getOrInsertComputed(subject, () => new Random(hash32(subject, seed)));
     return (random.uint32() + 0.5) / 2 ** 32;
   };
 }

@@ -85,7 +85,7 @@ function parseCsv(text: string): Matrix {
     const ms = msOf(cell);
     if (ms === null) throw new UnusableMatrix(`the cell from ${from} to ${to} is "${cell}", expected milliseconds`);
     // Some tables write 0 for a pair that was not measured.
-    if (ms > 0) samples.set(pairOf(from, to), [...(samples.get(pairOf(from, to)) ?? []), ms]);
+    if (ms > 0) samples.getOrInsert(pairOf(from, to), []).push(ms);
   }
   const places = locate([...names.values()]);
   return matrixOf(places, (from, to) => {

@@ -82,8 +82,7 @@ export function onPlatform(load: Load, layout: Layout, region: string): Instance
         const ends = endsOf(request.cf?.clientIp as string | undefined);
         const party = ends?.destination ?? home;
         if (new URL(request.url).pathname === TRACE) return trace(party);
-        const isolate = isolates.get(party) ?? isolateOf(party);
-        isolates.set(party, isolate);
+        const isolate = isolates.getOrInsertComputed(party, () => isolateOf(party));
         const position = ends && layout.callers[ends.source];
         const caller = position && {
           clientIp: addressOf(0, ends.source),

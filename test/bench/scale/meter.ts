@@ -49,9 +49,7 @@ export class Meter {
   }
 
   #of(role: Role | null): Work {
-    const work = this.#work.get(role) ?? { frames: 0, bytes: 0, ms: 0 };
-    this.#work.set(role, work);
-    return work;
+    return this.#work.getOrInsertComputed(role, () => ({ frames: 0, bytes: 0, ms: 0 }));
   }
 }
 

@@ -11,10 +11,9 @@ export function userWorker(
   scheduler: Scheduler,
   user = README_WORKER,
 ): Script {
-  const evaluate =
-    compiled.get(user) ??
-    compileFunction(`${bundleOf(user, "iife")}; return worker.default;`, ["require", "globalThis"]);
-  compiled.set(user, evaluate);
+  const evaluate = compiled.getOrInsertComputed(user, () =>
+    compileFunction(`${bundleOf(user, "iife")}; return worker.default;`, ["require", "globalThis"]),
+  );
   const waitUntil = (work: Promise<unknown>): void => scheduler.owner.waitUntil?.(work);
   return {
     name: user.name,

@@ -23,8 +23,7 @@ export function deadIsDetected(): Invariant {
     onMembers: (observer, insight, world) => {
       for (const [group, { others }] of insight.groups) {
         const key = `${observer.id}/${observer.run} ${group}`;
-        const known = learned.get(key) ?? new Map<HubId, Learned>();
-        learned.set(key, known);
+        const known = learned.getOrInsertComputed(key, () => new Map<HubId, Learned>());
         for (const { hubId, incarnation } of others) {
           if ((known.get(hubId)?.incarnation ?? -1) < incarnation)
             known.set(hubId, { incarnation, at: world.clock.now });

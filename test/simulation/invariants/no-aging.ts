@@ -20,13 +20,11 @@ export function noAging(): Invariant {
     },
     onMembers: (observer, { groups }) => {
       const key = `${observer.id}/${observer.run}`;
-      const known = remembered.get(key) ?? new Map<GroupId, Map<HubId, MemberView>>();
-      remembered.set(key, known);
+      const known = remembered.getOrInsertComputed(key, () => new Map<GroupId, Map<HubId, MemberView>>());
       // An acting coordinator forgets the members of the group above when it leaves.
       for (const group of known.keys()) if (!groups.has(group)) known.delete(group);
       for (const [group, { others }] of groups) {
-        const last = known.get(group) ?? new Map<HubId, MemberView>();
-        known.set(group, last);
+        const last = known.getOrInsertComputed(group, () => new Map<HubId, MemberView>());
         for (const member of others) {
           const before = last.get(member.hubId);
           last.set(member.hubId, member);

@@ -26,8 +26,7 @@ export function noResurrection(): Invariant {
     },
     onLogs: (hub, { logOf, catalog }, world, changed) => {
       const key = `${hub.id}/${hub.run}`;
-      const graves = buried.get(key) ?? new Map<string, Grave>();
-      buried.set(key, graves);
+      const graves = buried.getOrInsertComputed(key, () => new Map<string, Grave>());
       for (const origin of changed) {
         for (const { body, seq } of logOf(origin)) {
           if (body.kind !== "tombstone" || body.incarnation < (graves.get(body.clusterId)?.incarnation ?? 0)) continue;

@@ -12,8 +12,7 @@ export function sequenceUnique(): Invariant {
   const keys = new Map<string, Map<number, string>>();
   const contents = new Map<string, Map<number, string>>();
   const claim = (log: Map<string, Map<number, string>>, origin: string, seq: number, what: string): void => {
-    const used = log.get(origin) ?? new Map<number, string>();
-    log.set(origin, used);
+    const used = log.getOrInsertComputed(origin, () => new Map<number, string>());
     const before = used.get(seq);
     if (before !== undefined && before !== what)
       throw new Violation(name, `${origin} used number ${seq} for ${before} and again for ${what}`);

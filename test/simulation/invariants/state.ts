@@ -11,8 +11,7 @@ export function noReturn(): Invariant {
     name,
     onSample: (hub, { state }) => {
       const run = `${hub.id}/${hub.run}`;
-      const known = seen.get(run) ?? new Map<string, boolean>();
-      seen.set(run, known);
+      const known = seen.getOrInsertComputed(run, () => new Map<string, boolean>());
       const here = new Set<string>();
       for (const key of state.keys().filter((each) => each.startsWith("gone/"))) {
         for (const element of (state.read(key)?.value ?? []) as readonly string[]) here.add(`${key} ${element}`);

@@ -95,8 +95,7 @@ export class Machines {
       clock.after(ONE_WAY_MS, () =>
         process.deliver(() => socket.dispatchEvent(Object.assign(new Event(type), fields))),
       );
-    const sessions = this.#sessions.get(hub) ?? new AgentSessions(100);
-    this.#sessions.set(hub, sessions);
+    const sessions = this.#sessions.getOrInsertComputed(hub, () => new AgentSessions(100));
     const link: Link = {
       hubs: [near, hub],
       receive: (data) => emit("message", { data }),

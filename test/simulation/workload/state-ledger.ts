@@ -60,17 +60,20 @@ export class StateLedger {
 
   counting(key: string, by: number): Counted {
     const counted: Counted = { by, answered: null, attempts: 1 };
-    this.#counters.set(key, [...(this.#counters.get(key) ?? []), counted]);
+    this.#counters.getOrInsert(key, []).push(counted);
     return counted;
   }
 
   element(key: string, value: string): Element {
-    const set = this.#sets.get(key) ?? new Map<string, Element>();
-    this.#sets.set(key, set);
+    const set = this.#sets.getOrInsertComputed(key, () => new Map<string, Element>());
     const removals = this.#pending.get(key) ?? 0;
-    const known = set.get(value) ?? { added: null, removals, removed: null, contest: null, contested: false };
-    set.set(value, known);
-    return known;
+    return set.getOrInsertComputed(value, () => ({
+      added: null,
+      removals,
+      removed: null,
+      contest: null,
+      contested: false,
+    }));
   }
 
   /**
@@ -84,9 +87,7 @@ export class StateLedger {
   }
 
   register(key: string): Register {
-    const register = this.#registers.get(key) ?? { answered: new Map(), asked: new Set() };
-    this.#registers.set(key, register);
-    return register;
+    return this.#registers.getOrInsertComputed(key, () => ({ answered: new Map(), asked: new Set() }));
   }
 
   get keys(): readonly string[] {

@@ -133,8 +133,7 @@ export class Trials {
       this.#deadline ??= Date.now() + ALL_WITHIN_MS;
       const isLate = Date.now() > this.#deadline || this.#outcomes.size >= MAX_TRIALS;
       if (isLate && !this.#outcomes.has(key)) return NOT_TRIED;
-      const asked = this.#outcomes.get(key) ?? check(probe, this.#env);
-      this.#outcomes.set(key, asked);
+      const asked = this.#outcomes.getOrInsertComputed(key, () => check(probe, this.#env));
       const outcome = await asked;
       if (outcome.kind === "answered" && outcome.status < acceptsBelow) return null;
       const { state, detail } = judge(outcome, probe);

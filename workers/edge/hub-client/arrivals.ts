@@ -63,8 +63,7 @@ export class Arrivals {
     wakeOthers: () => void,
     keep: Keep,
   ): Promise<boolean> {
-    const wantedAt = this.#wantedAt.get(hub) ?? Date.now();
-    this.#wantedAt.set(hub, wantedAt);
+    const wantedAt = this.#wantedAt.getOrInsert(hub, Date.now());
     const signs = sync ? [this.#noted(hub, sync, keep)] : [];
     // Null if there is no sync, or if it is slow.
     const areAllRunning =

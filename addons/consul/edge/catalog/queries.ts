@@ -61,9 +61,8 @@ function listServices(call: Call): Promise<ConsulAnswer> {
       // APISIX watches only this list, and then reads the instances of every service.
       const { id, address, port } = instance.service;
       dependOn([instance.node.name, id, address, port]);
-      const known = tags.get(instance.service.name) ?? new Set();
+      const known = tags.getOrInsertComputed(instance.service.name, () => new Set());
       for (const tag of instance.service.tags) known.add(tag);
-      tags.set(instance.service.name, known);
     }
     return Object.fromEntries(sortedBy([...tags], ([name]) => name).map(([name, all]) => [name, [...all].sort()]));
   });

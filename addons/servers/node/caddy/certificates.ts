@@ -174,7 +174,7 @@ export class HostCertificates {
   }
 
   #host(name: string): Host {
-    const host = this.#hosts.get(name) ?? {
+    return this.#hosts.getOrInsertComputed(name, () => ({
       name,
       certificate: certificateIn(storedPem(this.#options.home, name), name),
       own: null,
@@ -183,9 +183,7 @@ export class HostCertificates {
       rounds: 0,
       nextAt: 0,
       warning: "",
-    };
-    this.#hosts.set(name, host);
-    return host;
+    }));
   }
 
   /** A certificate is renewed in the last third of its life, and after a change of the authority. */

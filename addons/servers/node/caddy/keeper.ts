@@ -28,8 +28,8 @@ const opened = new Map<string, number>();
 /** A state directory may be too deep for the path of a Unix socket. */
 export function socketPath(home: string, name: string): string {
   if (Buffer.byteLength(join(home, name)) <= MAX_SOCKET_PATH_BYTES) return join(home, name);
-  if (!opened.has(home)) opened.set(home, openSync(home, "r"));
-  return `/proc/self/fd/${opened.get(home)}/${name}`;
+  const descriptor = opened.getOrInsertComputed(home, () => openSync(home, "r"));
+  return `/proc/self/fd/${descriptor}/${name}`;
 }
 
 async function connected(to: () => NetConnectOpts): Promise<Socket | null> {

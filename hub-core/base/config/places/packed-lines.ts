@@ -58,9 +58,9 @@ export class PackedLines {
   }
 
   #linesOf(block: Block): readonly string[] {
-    const lines = this.#unpacked.get(block) ?? strFromU8(inflateSync(strToU8(atob(block[2]()), true))).split("\n");
-    this.#unpacked.set(block, lines);
-    return lines;
+    return this.#unpacked.getOrInsertComputed(block, () =>
+      strFromU8(inflateSync(strToU8(atob(block[2]()), true))).split("\n"),
+    );
   }
 }
 

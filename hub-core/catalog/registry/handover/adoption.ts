@@ -127,7 +127,7 @@ export class Adoption {
       if (to === self.hubId) {
         owned.adopt(offered, ctx);
         metrics.count("registry_clusters_adopted_total");
-      } else offers.set(to, [...(offers.get(to) ?? []), offered]);
+      } else offers.getOrInsert(to, []).push(offered);
       if (isOwn) metrics.count("registry_clusters_evacuated_total");
       else ctx.log("info", "cluster_assigned", { cluster_id: record.clusterId, from: owner.hubId, to });
     }

@@ -69,7 +69,7 @@ export class HandBack {
       if (!target) continue;
       // A home hub outside the cluster's region was only a fallback, so replace it.
       const homeHub = this.#hasHomeInRegion(record) ? record.homeHub : target;
-      offers.set(target, [...(offers.get(target) ?? []), { ...record, homeHub }]);
+      offers.getOrInsert(target, []).push({ ...record, homeHub });
       offered += 1;
     }
     for (const [hub, records] of offers) assignments.offer("hand-back", hub, records, ctx);

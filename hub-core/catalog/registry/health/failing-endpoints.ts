@@ -58,8 +58,7 @@ export class FailingEndpoints {
       const fault = faults.get(url) ?? null;
       const published = endpointFault(record, url);
       if ((fault === null) === (published === null)) return fault;
-      const damper = this.#dampers.get(url) ?? new FlapDamper(this.#windowMs, now);
-      this.#dampers.set(url, damper);
+      const damper = this.#dampers.getOrInsertComputed(url, () => new FlapDamper(this.#windowMs, now));
       // An endpoint that flaps is better than those that fail.
       if (fault === null && !damper.mayImprove(now) && steady.some((other) => isHttp(other) === isHttp(url))) {
         this.heldUntil = Math.min(this.heldUntil, damper.improvesAt(now));

@@ -19,8 +19,7 @@ export class Coordinators {
     if (before.length === 0 && after.length === 0) return [];
     for (const parent of before) this.#claims.get(parent)?.delete(hub);
     for (const claim of claims) {
-      const rivals = this.#claims.get(claim.parent) ?? new Map<HubId, Leadership>();
-      this.#claims.set(claim.parent, rivals.set(hub, claim));
+      this.#claims.getOrInsertComputed(claim.parent, () => new Map<HubId, Leadership>()).set(hub, claim);
     }
     if (after.length === 0) this.#claimed.delete(hub);
     else this.#claimed.set(hub, after);

@@ -24,10 +24,11 @@ export class HandoverGrace {
 
   /** Begins the cluster's grace unless it has one, and returns false once that is over. */
   lasts(id: ClusterId, region: RegionId, now: Millis): boolean {
-    const waiting = this.#regions.get(region) ?? { since: new Map<ClusterId, Millis>(), confirmedAt: 0 };
-    const since = waiting.since.get(id) ?? now;
-    waiting.since.set(id, since);
-    this.#regions.set(region, waiting);
+    const waiting = this.#regions.getOrInsertComputed(region, () => ({
+      since: new Map<ClusterId, Millis>(),
+      confirmedAt: 0,
+    }));
+    const since = waiting.since.getOrInsert(id, now);
     return !this.#isOver(since, waiting, now);
   }
 

@@ -373,9 +373,7 @@ export class DeclaredClusters {
     const { region, coordinates } = cluster;
     if (region !== undefined && coordinates !== undefined) return { region, coordinates };
     const key = placeKey(cluster);
-    const place = this.#places.get(key) ?? this.#placeOf(cluster, undefined);
-    this.#places.set(key, place);
-    return place;
+    return this.#places.getOrInsertComputed(key, () => this.#placeOf(cluster, undefined));
   }
 
   #placeOf(cluster: ClusterRegistration, former: ClusterRecord | undefined): ClusterPlace {

@@ -20,9 +20,8 @@ export class Guests {
   add(record: ClusterRecord): void {
     const { clusterId, homeHub, region } = record;
     if (homeHub === this.#self.hubId && region === this.#self.region) return;
-    const group = this.#groups.get(keyOf(record)) ?? { homeHub, region, ids: new Set() };
+    const group = this.#groups.getOrInsertComputed(keyOf(record), () => ({ homeHub, region, ids: new Set() }));
     group.ids.add(clusterId);
-    this.#groups.set(keyOf(record), group);
   }
 
   delete(record: ClusterRecord): void {

@@ -33,8 +33,7 @@ export class LinkTrips {
       if (this.#trips.size > MAX_LINKS && !present.has(peer)) this.#trips.delete(peer);
     }
     return measured.map((link) => {
-      const trip = this.#trips.get(link.peer) ?? new RoundTrip(null);
-      this.#trips.set(link.peer, trip);
+      const trip = this.#trips.getOrInsertComputed(link.peer, () => new RoundTrip(null));
       trip.sample(link.rttMs);
       return { ...link, rttMs: trip.leastMs };
     });

@@ -59,8 +59,7 @@ export function totalsOf(all: Iterable<ClusterView>, found: Search, within: Name
     totals.has_namespaces ||= namespace !== DEFAULT_NAMESPACE;
     for (const service of services) {
       const key = `${namespace} ${service.name}`;
-      const count = counts.get(key) ?? { namespace, name: service.name, clusters: 0, healthy: 0 };
-      counts.set(key, count);
+      const count = counts.getOrInsertComputed(key, () => ({ namespace, name: service.name, clusters: 0, healthy: 0 }));
       count.clusters += 1;
       if (isServing(cluster, service)) count.healthy += 1;
       if (matching.includes(service)) listed.add(count);

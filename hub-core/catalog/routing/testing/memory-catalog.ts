@@ -45,8 +45,7 @@ export class MemoryCatalog implements CatalogView {
     this.#unlist(cluster.record.clusterId);
     this.#clusters.set(cluster.record.clusterId, cluster);
     for (const { name } of cluster.record.services) {
-      const offering = this.#byService.get(name) ?? new Set();
-      this.#byService.set(name, offering.add(cluster.record.clusterId));
+      this.#byService.getOrInsertComputed(name, () => new Set()).add(cluster.record.clusterId);
     }
     return this.#clusterChanged(cluster.record.clusterId);
   }

@@ -97,8 +97,11 @@ export class MemoryStore implements RumorStore {
   }
 
   #insert(rumor: Rumor): void {
-    const log = this.#logs.get(rumor.origin) ?? { byKey: new Map(), bySeq: new Map(), ahead: new Set() };
-    this.#logs.set(rumor.origin, log);
+    const log = this.#logs.getOrInsertComputed(rumor.origin, () => ({
+      byKey: new Map(),
+      bySeq: new Map(),
+      ahead: new Set(),
+    }));
     const older = log.byKey.get(rumor.key);
     if (older) log.bySeq.delete(older.seq);
     log.byKey.set(rumor.key, rumor);

@@ -34,8 +34,7 @@ export function changedFields({ action, fields }: Change): string[] {
 const places = new BoundedMap<string, Place | undefined>(1_024);
 
 function cityMeant(typed: string, fields: Change["fields"]): string {
-  if (!places.has(typed)) places.set(typed, findPlace(typed));
-  const place = places.get(typed);
+  const place = places.getOrInsertComputed(typed, () => findPlace(typed));
   const latitude = fields.find(({ field }) => field === "coordinates.latitude")?.to;
   // A rollback restores stored coordinates, which an earlier build may have found elsewhere.
   const isThere = latitude === undefined || Number(latitude) === place?.coordinates.latitude;

@@ -116,7 +116,7 @@ async function copyOf(c: HubContext): Promise<Reply<AnswerTo<"mirror"> & { reado
 
 function citiesOf(origin: string): readonly Coordinates[] {
   if (countryOf(origin) === null) return [];
-  const found = cities.get(origin) ?? largestCitiesOf(origin, CITIES_PER_COUNTRY).map((city) => city.coordinates);
-  cities.set(origin, found);
-  return found;
+  return cities.getOrInsertComputed(origin, () =>
+    largestCitiesOf(origin, CITIES_PER_COUNTRY).map((city) => city.coordinates),
+  );
 }
