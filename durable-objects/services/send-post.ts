@@ -43,12 +43,12 @@ export async function sendPost(
 /** The headers of Standard Webhooks. The timestamp is that of the attempt, because receivers refuse old ones. */
 async function signed({ id, body }: Post, secret: string): Promise<Record<string, string>> {
   const timestamp = String(Math.floor(Date.now() / 1_000));
-  const bytes = Uint8Array.from(atob(secret.replace(/^whsec_/, "")), (character) => character.charCodeAt(0));
+  const bytes = Uint8Array.fromBase64(secret.replace(/^whsec_/, ""));
   const key = await crypto.subtle.importKey("raw", bytes, { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
   const signature = await crypto.subtle.sign("HMAC", key, new TextEncoder().encode(`${id}.${timestamp}.${body}`));
   return {
     "webhook-id": id,
     "webhook-timestamp": timestamp,
-    "webhook-signature": `v1,${btoa(String.fromCharCode(...new Uint8Array(signature)))}`,
+    "webhook-signature": `v1,${new Uint8Array(signature).toBase64()}`,
   };
 }

@@ -15,5 +15,5 @@ export async function endingPreviousKeys(
   const previous = Object.keys(values).map(previousOf);
   const deployed = previous.length > 0 ? ((await secretsThere(tool, script)) ?? []) : [];
   const ended = previous.filter((name) => deployed.includes(name));
-  return { ...Object.fromEntries(ended.map((name) => [name, randomBytes(32).toString("hex")])), ...values };
+  return { ...Object.fromEntries(ended.map((name) => [name, randomBytes(32).toHex()])), ...values };
 }

@@ -124,7 +124,7 @@ class Launch {
   readonly #options: PlanetOptions;
   readonly #federation: Federation;
   readonly #pairs: readonly RegionPair[];
-  readonly #controlKey = randomBytes(16).toString("hex");
+  readonly #controlKey = randomBytes(16).toHex();
   #regions: Region[] = [];
   #wan: SupervisedProcess<Child<WanReady>> | null = null;
   readonly #gate: Gate;

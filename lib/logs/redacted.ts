@@ -43,5 +43,5 @@ function isCredential(found: string): boolean {
 /** Decodes the base64 at the beginning of a word. */
 function decoded(text: string): string {
   const [groups = ""] = /^([a-z]{4})*([a-z]{2,3})?/i.exec(text) ?? [];
-  return new TextDecoder().decode(Uint8Array.from(atob(groups), (byte) => byte.charCodeAt(0)));
+  return new TextDecoder().decode(Uint8Array.fromBase64(groups));
 }

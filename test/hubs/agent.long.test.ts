@@ -105,7 +105,7 @@ test("a WebSocket upgrade response carries the request id", async () => {
     connection: "upgrade",
     upgrade: "websocket",
     "sec-websocket-version": "13",
-    "sec-websocket-key": randomBytes(16).toString("base64"),
+    "sec-websocket-key": randomBytes(16).toBase64(),
     "x-request-id": "mine",
   };
   const upgraded = once(get(new URL("/api/agent", us.url).href, { headers }), "upgrade");

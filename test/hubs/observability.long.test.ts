@@ -68,7 +68,7 @@ test("one trace leads from the edge through its hub to the leader in another reg
   };
   // Each attempt has its own trace, and counts only if no election interrupts it.
   const { trace, said, leader } = await until("a write is taken", SOON, async () => {
-    const trace = randomBytes(16).toString("hex");
+    const trace = randomBytes(16).toHex();
     const { leader, term } = await leadership();
     const headers = { traceparent: `00-${trace}-b7ad6b7169203331-01` };
     const said = await call(eu, "/api/state/traced", { method: "PUT", role: "operator", body: 1, headers });

@@ -103,7 +103,7 @@ export class Internet {
     server: `${KNOT}:53`,
     zone: ZONE,
     key_name: "mpreg",
-    secret: randomBytes(32).toString("base64"),
+    secret: randomBytes(32).toBase64(),
   };
   /** A file with the roots of Pebble's API and of the certificates that it issues. */
   roots = "";
@@ -225,7 +225,7 @@ stub-zone:
 
   async #startPebble(certificateValidityPeriod = 90 * 86_400): Promise<void> {
     const workspace = this.#workspace;
-    const secret = randomBytes(32).toString("hex");
+    const secret = randomBytes(32).toHex();
     const { cert, key } = await certificateFor(PEBBLE, secret);
     this.roots = workspace.write("pebble/roots.pem", `${await authorityOf(secret)}\n`);
     const pebble = {

@@ -47,7 +47,7 @@ const copyIn = (html: string): string => / on (\w+)\s*<\/title>/.exec(html)?.[1]
 describeInPrivateNetwork(["gitea", "git", "curl", "nft", "nsenter"], "Gitea behind tunnels", () => {
   const sandbox = new Sandbox();
   const machines = new Map<string, PrivateMachine>();
-  const env: Record<string, string> = { JWT_SECRET_KEY: randomBytes(32).toString("hex") };
+  const env: Record<string, string> = { JWT_SECRET_KEY: randomBytes(32).toHex() };
   let node: Running;
   let browser: Browser;
   let page: Page;

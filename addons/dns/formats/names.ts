@@ -57,7 +57,7 @@ export function parseName(name: string): ServiceName | FixedName {
   const local = labels.join(".");
   const hex = ADDRESS.exec(local)?.[1];
   if (hex !== undefined) {
-    const bytes = Array.from(hex.matchAll(/../g), ([pair]) => Number.parseInt(pair, 16));
+    const bytes = [...Uint8Array.fromHex(hex)];
     return { kind: "address", zone, address: ipaddr.fromByteArray(bytes).toString() };
   }
   const parts = SERVICE_FORMS.map((form) => form.exec(local)?.groups).find((groups) => groups !== undefined);
@@ -71,5 +71,5 @@ export function parseName(name: string): ServiceName | FixedName {
 /** The target of an SRV record must be a name. This one contains the address, so it resolves without the catalog. */
 export function nameOfAddress(address: string, zone: string): string {
   const bytes = ipaddr.parse(address).toByteArray();
-  return `${bytes.map((byte) => byte.toString(16).padStart(2, "0")).join("")}.addr.${zone}`;
+  return `${Uint8Array.from(bytes).toHex()}.addr.${zone}`;
 }

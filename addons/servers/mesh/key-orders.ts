@@ -41,7 +41,7 @@ export interface KeyedServer {
 }
 
 export async function sealed<K extends keyof Sealed>(kind: K, content: Sealed[K], key: string): Promise<string> {
-  return Buffer.from(await seal(content, `key ${kind}`, key)).toString("base64");
+  return new Uint8Array(await seal(content, `key ${kind}`, key)).toBase64();
 }
 
 /** Null if it was sealed with another key, or is damaged. */

@@ -31,7 +31,7 @@ const AGAIN = "Then run mpreg rotate-key again";
 /** Returns the names of the servers that were not reached. They fetch the new secret from the others. */
 export async function rotateSecret(keyring: Keyring, { servers, save, progress }: Rotation): Promise<string[]> {
   let secrets =
-    keyring.rotation === undefined ? [keyring.secrets[0] as string, randomBytes(32).toString("hex")] : keyring.secrets;
+    keyring.rotation === undefined ? [keyring.secrets[0] as string, randomBytes(32).toHex()] : keyring.secrets;
   let changed: Server[] = [];
   let generation = 0;
   for (let step = keyring.rotation ?? 0; step < STEPS.length; step++) {

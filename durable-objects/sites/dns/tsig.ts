@@ -29,7 +29,7 @@ export function wordAt(bytes: Uint8Array, at: number): number {
 }
 
 export async function sign(message: Uint8Array, keyName: string, secret: string): Promise<Signed> {
-  const raw = Uint8Array.from(atob(secret), (character) => character.charCodeAt(0));
+  const raw = Uint8Array.fromBase64(secret);
   const key = await crypto.subtle.importKey("raw", raw, { name: "HMAC", hash: "SHA-256" }, false, ["sign", "verify"]);
   const name = keyName.toLowerCase();
   /** The input of a MAC (§4.3). `rest` is the error and the other data. */

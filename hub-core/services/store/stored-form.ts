@@ -102,7 +102,7 @@ export function pack(declaration: Declaration): Packed {
   const packed = deflateSync(json);
   const parts: string[] = [];
   for (let at = 0; at < packed.length; at += PART_BYTES)
-    parts.push(JSON.stringify(btoa(strFromU8(packed.subarray(at, at + PART_BYTES), true))));
+    parts.push(JSON.stringify(packed.subarray(at, at + PART_BYTES).toBase64()));
   return { parts, json_bytes: json.length, packed_bytes: packed.length };
 }
 

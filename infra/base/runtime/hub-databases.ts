@@ -88,7 +88,7 @@ export function objectIdOf(key: string, hub: string): string {
   const secret = createHash("sha256").update(key).digest();
   const half = (data: string | Buffer): Buffer => createHmac("sha256", secret).update(data).digest().subarray(0, 16);
   const first = half(hub);
-  return Buffer.concat([first, half(first)]).toString("hex");
+  return Buffer.concat([first, half(first)]).toHex();
 }
 
 /** The runtime names a directory after the key, and file systems allow 255 bytes. Each region has its own parent directory. */

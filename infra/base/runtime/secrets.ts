@@ -68,5 +68,5 @@ function fileIn(stateDir: string): string {
 }
 
 export function freshKey(): string {
-  return randomBytes(32).toString("hex");
+  return randomBytes(32).toHex();
 }

@@ -154,7 +154,7 @@ async function writeWithMap(outfile: string, entry: string): Promise<void> {
   const built = await compileWorker(entry, { outfile, sourcemap: "inline", sourcesContent: false });
   const [code, map = ""] = new TextDecoder().decode(built).split(/^\/\/# sourceMappingURL=data:.*?,/m);
   await writeFile(outfile, `${code}//# sourceMappingURL=${basename(outfile)}.map\n`);
-  await writeFile(`${outfile}.map`, Buffer.from(map, "base64"));
+  await writeFile(`${outfile}.map`, Uint8Array.fromBase64(map));
 }
 
 export async function compileConsole(): Promise<void> {

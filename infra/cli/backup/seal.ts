@@ -35,7 +35,7 @@ export function sealWith(secret: Secret): SealHeader {
     "passphrase" in secret
       ? ({ from: "passphrase", kdf: "scrypt", ...SCRYPT } as const)
       : ({ from: "key", kdf: "HKDF-SHA-256" } as const);
-  return { cipher: "AES-256-GCM", salt: randomBytes(16).toString("hex"), key };
+  return { cipher: "AES-256-GCM", salt: randomBytes(16).toHex(), key };
 }
 
 export class Seal {
@@ -52,7 +52,7 @@ export class Seal {
   close(text: string, line: number, isLast: boolean): string {
     const nonce = randomBytes(NONCE_BYTES);
     const cipher = createCipheriv("aes-256-gcm", this.#key, nonce).setAAD(placeOf(line, isLast));
-    return Buffer.concat([nonce, cipher.update(text, "utf8"), cipher.final(), cipher.getAuthTag()]).toString("base64");
+    return Buffer.concat([nonce, cipher.update(text, "utf8"), cipher.final(), cipher.getAuthTag()]).toBase64();
   }
 
   /** Decrypts a line. Returns null if the key is wrong or the line was modified or moved. */

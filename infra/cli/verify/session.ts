@@ -32,7 +32,7 @@ interface Leftover {
 
 export class Session {
   /** Prefix of the names of everything that this run creates. */
-  readonly id = `${VERIFY_PREFIX}${randomBytes(4).toString("hex")}`;
+  readonly id = `${VERIFY_PREFIX}${randomBytes(4).toHex()}`;
   readonly options: SessionOptions;
   /** Grows if hubs join while the check `links` waits for them. */
   hubs: readonly ListedHub[];

@@ -256,8 +256,7 @@ export class Scheduler {
 const keyNumbers = new Map<CryptoKey, number>();
 
 function identityOf(input: unknown): string | number {
-  if (input instanceof ArrayBuffer || input instanceof Uint8Array)
-    return Buffer.from(new Uint8Array(input)).toString("base64");
+  if (input instanceof ArrayBuffer || input instanceof Uint8Array) return new Uint8Array(input).toBase64();
   if (!(input instanceof CryptoKey)) return JSON.stringify(input);
   if (!keyNumbers.has(input)) keyNumbers.set(input, keyNumbers.size);
   return keyNumbers.get(input) as number;

@@ -50,7 +50,7 @@ export class Lab {
 
   /** Starts the group, and waits until all nodes vote and agree on the leader. */
   static async start(): Promise<Lab> {
-    const key = randomBytes(24).toString("hex");
+    const key = randomBytes(24).toHex();
     const lab = new Lab(await mkdtemp(join(tmpdir(), "mpreg-voters-")), key);
     try {
       await lab.#start();

@@ -121,7 +121,7 @@ const ZONE = {
   plan: {},
 };
 
-const newId = (): string => randomBytes(16).toString("hex");
+const newId = (): string => randomBytes(16).toHex();
 const ok = (result: unknown, more: object = {}): Response =>
   Response.json({ success: true, errors: [], messages: [], result, ...more });
 const refused = (status: number, code: number, message: string): Response =>

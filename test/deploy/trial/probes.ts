@@ -29,7 +29,7 @@ export class Probes {
   readonly #bound: string;
   readonly #base: string;
   readonly #token: string;
-  readonly #secret = randomBytes(32).toString("hex");
+  readonly #secret = randomBytes(32).toHex();
   #address = "";
 
   /** The Workers are named `mpreg-NAME-probe-…`. */

@@ -47,7 +47,7 @@ export class Recorder {
     if (role) sent.setHeader("authorization", `Bearer ${this.#tokens[role]}`);
     if (headers.upgrade) {
       sent.setHeader("connection", "upgrade").setHeader("sec-websocket-version", 13);
-      sent.setHeader("sec-websocket-key", randomBytes(16).toString("base64"));
+      sent.setHeader("sec-websocket-key", randomBytes(16).toBase64());
     }
     const payload =
       headers["content-type"] === BINARY ? Buffer.from(`${request.body}`, "hex") : JSON.stringify(request.body);

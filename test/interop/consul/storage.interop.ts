@@ -31,7 +31,7 @@ beforeAll(async () => {
 
 describeWith(["tofu"], "OpenTofu", () => {
   test("saves a state that needs several values, and reads it back", async () => {
-    stage.write("blob", randomBytes(600_000).toString("hex"));
+    stage.write("blob", randomBytes(600_000).toHex());
     stage.write(
       "main.tf",
       `terraform {
@@ -88,7 +88,7 @@ describeWith(["vault"], "Vault", () => {
     await first.send("PUT", "sys/unseal", { key: keys[0] });
     await becomesActive(first);
     await second.send("PUT", "sys/unseal", { key: keys[0] });
-    const secret = { value: randomBytes(200_000).toString("hex") };
+    const secret = { value: randomBytes(200_000).toHex() };
     expect(await first.send("POST", "sys/mounts/secret", { type: "kv" })).toBeNull();
     expect(await first.send("PUT", "secret/large", secret)).toBeNull();
     const isListed = async (tag: string): Promise<boolean> =>

@@ -91,7 +91,7 @@ const files: Application = {
   id: "files",
   title: "nginx",
   start(lab, port) {
-    lab.workspace.write("files/folder/index.html", randomBytes(500_000).toString("hex"));
+    lab.workspace.write("files/folder/index.html", randomBytes(500_000).toHex());
     const listen = `listen 127.0.0.1:${port}`;
     lab.startNginx(
       "files",
@@ -265,7 +265,7 @@ const etcd: Application = {
   async use({ lab, site, name }) {
     const patience = name.includes("worker") ? "1s" : "60s";
     const etcdctl = [`${findProgram("etcd")}ctl`, `--endpoints=${site.origin}`, `--command-timeout=${patience}`];
-    const value = randomBytes(50_000).toString("hex");
+    const value = randomBytes(50_000).toHex();
     await lab.run(...etcdctl, "put", name, value);
     expect(sha256(await lab.run(...etcdctl, "get", name, "--print-value-only"))).toBe(sha256(value));
     // A lock keeps its lease on a stream in both directions, and an error comes in the trailers.

@@ -76,7 +76,7 @@ export class Lab {
     const hosts = this.#served.flatMap(({ id }) => WAYS.map((way) => `${id}-${way}.${DOMAIN}`));
     workspace.write("hosts", ["localhost", ...hosts].map((host) => `127.0.0.1 ${host}\n`).join(""));
     this.startNginx("control", this.#control());
-    const env = { JWT_SECRET_KEY: randomBytes(32).toString("hex") };
+    const env = { JWT_SECRET_KEY: randomBytes(32).toHex() };
     workspace.start("mpreg", ["start-node", "--config", workspace.write("node.yaml", NODE)], env);
     vi.stubEnv("NODE_EXTRA_CA_CERTS", authority.file);
     const token = workspace.run("mpreg", ["token", "--role", "admin", "--config", "node.yaml"], env);

@@ -74,7 +74,7 @@ export function applyHere(c: HubContext, intent: Intent, request: string): Promi
   const { namespace, wanted, allow, seen, isAlone, dryRun, force } = intent;
   const isRestore = wanted.kind === "restore";
   const edges = [c.req.url, ...c.env.deployment.regionUrls.values()];
-  const cookieKey = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(33))));
+  const cookieKey = crypto.getRandomValues(new Uint8Array(33)).toBase64();
   const question = { kind: "sites-plan", namespace, wanted, allow, seen, isAlone, edges, cookieKey, request } as const;
   const tunnels = c.env.tunnels && { env: c.env.tunnels, namespace };
   const trials = new Trials(c.env.checkEnv);

@@ -1,5 +1,4 @@
 /** A hub's answer to a sync as JSON, in which it travels between edges and is stored. */
-import { binaryOf, bytesOf } from "../../../hub-core/base/wire/binary-text.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 
 export type SyncAnswer = AnswerTo<"edge-sync">;
@@ -17,11 +16,18 @@ export interface JsonAnswer extends Omit<SyncAnswer, "catalog"> {
 export function toJson({ catalog, ...rest }: SyncAnswer): JsonAnswer {
   if (!catalog) return { ...rest, catalog };
   const { whole, changes } = catalog;
-  return { ...rest, catalog: { ...catalog, whole: whole && btoa(binaryOf(whole)), changes: btoa(binaryOf(changes)) } };
+  return { ...rest, catalog: { ...catalog, whole: whole && whole.toBase64(), changes: changes.toBase64() } };
 }
 
 export function fromJson({ catalog, ...rest }: JsonAnswer): SyncAnswer {
   if (!catalog) return { ...rest, catalog };
   const { whole, changes } = catalog;
-  return { ...rest, catalog: { ...catalog, whole: whole === null ? null : bytesOf(whole), changes: bytesOf(changes) } };
+  return {
+    ...rest,
+    catalog: {
+      ...catalog,
+      whole: whole === null ? null : Uint8Array.fromBase64(whole),
+      changes: Uint8Array.fromBase64(changes),
+    },
+  };
 }

@@ -19,7 +19,6 @@ import { ignoring } from "../native-error.ts";
 import { entryView, readEntries } from "./entries.ts";
 import { INVALID_SESSION, type Operation, READ_VERBS, transact, VERBS } from "./operations.ts";
 import { blockingRead, readRange } from "./store.ts";
-import { fromBase64 } from "./values.ts";
 
 /** Maximum operations per transaction, as in Consul. */
 export const MAX_OPERATIONS = 64;
@@ -141,7 +140,7 @@ function parseOperations(body: Uint8Array): Operation[] {
   return given.map(({ KV }) => {
     if (!KV) throw notSupported("transactions on nodes, services and checks", "Each operation must have the field KV.");
     const { Verb: verb, Key: key, Index: index, Session: session } = KV;
-    const bytes = withinLimit(key, fromBase64(KV.Value));
+    const bytes = withinLimit(key, Uint8Array.fromBase64(KV.Value));
     return { verb, key, index, session, bytes, flags: uint64(JSON.stringify(KV.Flags), "Flags") };
   });
 }

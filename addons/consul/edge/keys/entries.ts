@@ -5,7 +5,7 @@ import { isInternal } from "../../../../hub-core/protocols/state/strong/index.ts
 import type { Call } from "../call.ts";
 import { exists, sessionKey, sessionPrefix } from "./sessions.ts";
 import { indexOf, type KeyRange, lastChange, readRange, type Watched } from "./store.ts";
-import { type Contents, fromJson, type SessionName, toBase64 } from "./values.ts";
+import { type Contents, fromJson, type SessionName } from "./values.ts";
 
 const READS_AT_ONCE = 64;
 
@@ -93,7 +93,7 @@ export function entryView(entry: Entry, revision: number): object {
     LockIndex: entry.lockIndex,
     Key: entry.key,
     Flags: JSON.rawJSON(entry.flags),
-    Value: toBase64(entry.bytes) || null,
+    Value: entry.bytes.toBase64() || null,
     ...(entry.isLocked && { Session: entry.session?.id }),
     CreateIndex: indexOf(entry.createRevision ?? revision),
     ModifyIndex: indexOf(entry.version ?? revision),

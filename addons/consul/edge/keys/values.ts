@@ -55,7 +55,7 @@ function encode({ bytes, flags, lockIndex, session }: Contents, text: string | n
     ...(flags !== "0" && { flags }),
     ...(lockIndex > 0 && { lock_index: lockIndex }),
     ...(session && { session: { ...session } }),
-    ...(text === null && { base64: toBase64(bytes) }),
+    ...(text === null && { base64: bytes.toBase64() }),
   };
   return Object.keys($consul).length > 0 || looksWrapped(value) ? { $consul, value } : value;
 }
@@ -66,29 +66,11 @@ export function fromJson(json: Json): Contents {
   const value = wrapper ? wrapper.value : json;
   const text = typeof value === "string" ? value : JSON.stringify(value);
   return {
-    bytes: base64 === undefined ? new TextEncoder().encode(text) : fromBase64(base64),
+    bytes: base64 === undefined ? new TextEncoder().encode(text) : Uint8Array.fromBase64(base64),
     flags,
     lockIndex,
     session,
   };
-}
-
-/** A call has room for only so many arguments. */
-const BYTES_PER_CALL = 8_192;
-
-export function toBase64(bytes: Uint8Array): string {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += BYTES_PER_CALL)
-    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + BYTES_PER_CALL));
-  return btoa(text);
-}
-
-export function fromBase64(text: string): Uint8Array {
-  const binary = atob(text);
-  // `Uint8Array.from` takes ten times as long for a large value.
-  const bytes = new Uint8Array(binary.length);
-  for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at);
-  return bytes;
 }
 
 function looksWrapped(value: Json): boolean {

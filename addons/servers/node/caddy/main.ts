@@ -20,7 +20,7 @@ const MAX_UNSENT_BYTES = 65_536;
 const [ports, fingerprint, version] = JSON.parse(process.argv[2] as string) as [Ports, string, string?];
 
 /** Caddy can fetch certificates only over TCP, where every user of the machine can connect. */
-const secret = Buffer.from(`/${randomBytes(32).toString("hex")}`);
+const secret = Buffer.from(`/${randomBytes(32).toHex()}`);
 const certificates = createHttpServer({ keepAliveTimeout: 120_000 }, ({ url = "" }, response) => {
   const [path = "", query] = url.split("?");
   const given = Buffer.from(path);

@@ -35,7 +35,7 @@ const NOT_PUBLIC = /^[^.]*$|\.(example|test|invalid|localhost|local|internal|lan
 export class Orders implements Authority {
   readonly #options: OrdersOptions;
   /** A challenge of our own, which shows whether the authority's would arrive. */
-  readonly #trial = { token: randomBytes(16).toString("hex"), answer: randomBytes(16).toString("hex") };
+  readonly #trial = { token: randomBytes(16).toHex(), answer: randomBytes(16).toHex() };
   /** Orders run one at a time, because they share an account and a directory. */
   readonly #inTurn = pLimit(1);
   #port: number | null = null;

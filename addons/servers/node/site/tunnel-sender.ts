@@ -49,7 +49,7 @@ export function tunnelSender(gateway: Gateway | undefined, { namespace, target, 
       path,
       headers: pairsOf(headers),
       verbatim: isHttp2 ? "http2" : "http1",
-      body: isUpgrade && body ? Buffer.from(body as Uint8Array).toString("base64") : undefined,
+      body: isUpgrade && body ? (body as Uint8Array).toBase64() : undefined,
       ...tls,
     };
     let current: Exchange | undefined;

@@ -19,7 +19,7 @@ export function pack(lines: readonly string[], keyOf: KeyOf): Block[] {
     let end = start + BLOCK_LINES;
     while (end < lines.length && keys[end] === keys[end - 1]) end++;
     const bytes = deflateSync(strToU8(lines.slice(start, end).join("\n")), { level: 9 });
-    blocks.push([keys[start] as string, start, () => btoa(strFromU8(bytes, true))]);
+    blocks.push([keys[start] as string, start, () => bytes.toBase64()]);
     start = end;
   }
   return blocks;
@@ -59,7 +59,7 @@ export class PackedLines {
 
   #linesOf(block: Block): readonly string[] {
     return this.#unpacked.getOrInsertComputed(block, () =>
-      strFromU8(inflateSync(strToU8(atob(block[2]()), true))).split("\n"),
+      strFromU8(inflateSync(Uint8Array.fromBase64(block[2]()))).split("\n"),
     );
   }
 }
