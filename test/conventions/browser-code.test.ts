@@ -20,7 +20,7 @@ test("code that a browser loads calls no method of ES2026", async () => {
     bundle: true,
     format: "esm",
     packages: "external",
-    loader: { ".css": "empty" },
+    loader: { ".css": "empty", ".svg": "empty" },
     outdir: "unused",
     write: false,
     metafile: true,

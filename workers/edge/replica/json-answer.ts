@@ -16,7 +16,7 @@ export interface JsonAnswer extends Omit<SyncAnswer, "catalog"> {
 export function toJson({ catalog, ...rest }: SyncAnswer): JsonAnswer {
   if (!catalog) return { ...rest, catalog };
   const { whole, changes } = catalog;
-  return { ...rest, catalog: { ...catalog, whole: whole && whole.toBase64(), changes: changes.toBase64() } };
+  return { ...rest, catalog: { ...catalog, whole: whole?.toBase64() ?? null, changes: changes.toBase64() } };
 }
 
 export function fromJson({ catalog, ...rest }: JsonAnswer): SyncAnswer {
