@@ -47,7 +47,7 @@ export function parseProxy(text: string, source: string): URL {
 export function viaProxy(url: string | URL): { readonly dispatcher?: never } {
   const Agent = defaultAgentClass();
   if (Agent === null || proxyFor(url) === null) return {};
-  dispatcher ??= forOlderCallers(dispatcherOf(Agent));
+  dispatcher ??= dispatcherOf(Agent);
   return { dispatcher: dispatcher as never };
 }
 
@@ -60,22 +60,8 @@ let dispatcher: Dispatcher | undefined;
 function defaultAgentClass(): AgentClass | null {
   // Node creates the dispatcher when one of these classes is first used.
   void new Headers();
-  const installed = defaultDispatcher(2) ?? defaultDispatcher(1);
+  const installed = node[Symbol.for("undici.globalDispatcher.2")];
   return installed?.constructor.name === "Agent" ? (installed.constructor as AgentClass) : null;
-}
-
-/** undici keeps a default dispatcher for each version of its interface. */
-function defaultDispatcher(version: 1 | 2): unknown {
-  return node[Symbol.for(`undici.globalDispatcher.${version}`)];
-}
-
-/**
- * A program that loads undici 8, as Miniflare does, can get that version's `Agent` as its default. It refuses the calls of
- * an older undici inside Node, unless it is wrapped as that default is.
- */
-function forOlderCallers(agent: Dispatcher): Dispatcher {
-  const Wrapper = defaultDispatcher(1)?.constructor as (new (agent: Dispatcher) => Dispatcher) | undefined;
-  return Wrapper?.name === "Dispatcher1Wrapper" ? new Wrapper(agent) : agent;
 }
 
 function dispatcherOf(Agent: AgentClass): Dispatcher {

@@ -1,4 +1,4 @@
-/** Opens WebSockets on Node 22 and later, where they can send headers and need not keep the process alive. */
+/** Opens WebSockets on Node, where they can send headers and need not keep the process alive. */
 import { viaProxy } from "./forward-proxy.ts";
 import { USER_AGENT } from "./user-agent.ts";
 
@@ -25,7 +25,6 @@ interface Channels {
 /** The Node globals that we use. They are declared here, because the client must also compile without Node's types. */
 const node = globalThis as unknown as {
   readonly process?: {
-    readonly versions?: { readonly node?: string };
     getBuiltinModule?(name: "node:diagnostics_channel"): Channels;
   };
   readonly WebSocket: new (url: string, init: { headers: Record<string, string> }) => WebSocket;
@@ -33,15 +32,12 @@ const node = globalThis as unknown as {
 };
 
 /**
- * Whether sessions can be used. False outside Node 22 and later, and if the program has replaced `fetch` and so expects
+ * Whether sessions can be used. False outside Node, and if the program has replaced `fetch` and so expects
  * to see every request.
  */
 export function canOpenSockets(): boolean {
   const isNodeFetch = Function.prototype.toString.call(fetch).includes("internal/deps/undici");
-  const isRecent = Number.parseInt(node.process?.versions?.node ?? "", 10) >= 22;
-  return (
-    isNodeFetch && isRecent && typeof node.WebSocket === "function" && node.process?.getBuiltinModule !== undefined
-  );
+  return isNodeFetch && typeof node.WebSocket === "function" && node.process?.getBuiltinModule !== undefined;
 }
 
 /** Runs the task after all I/O of the current turn of the event loop. Bound early, because tests may fake timers. */

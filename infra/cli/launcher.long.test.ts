@@ -12,12 +12,10 @@ const NOWHERE = "http://127.0.0.1:9";
 const SHELL = ["sh", "-c", '"$0" "$@"; echo "ended $?"', process.execPath];
 const NPM = `process.title = "npm exec";
   require("node:child_process").spawn(process.argv[1], process.argv.slice(2), { stdio: "inherit" })`;
-const OLD_NODE = 'data:text/javascript,Object.defineProperty(process.versions, "node", { value: "20.19.0" })';
 
 test.each([
   ["npx's shell", "SIGTERM", SHELL],
   ["npx", "SIGKILL", [process.execPath, "--eval", NPM, ...(process.platform === "linux" ? SHELL : [process.execPath])]],
-  ["the launcher on Node 20", "SIGKILL", [process.execPath, "--import", OLD_NODE]],
 ] as const)("a command ends when %s gets %s", async (_, signal, [program = "", ...args]) => {
   const directory = await mkdtemp(join(tmpdir(), "mpreg-npx-"));
   onTestFinished(() => rm(directory, { recursive: true }));

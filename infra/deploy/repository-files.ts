@@ -78,7 +78,7 @@ export function repositoryFiles(
     directory,
     federation,
     byHand: {
-      // In a clone, npm supplies a Node that runs TypeScript.
+      // npm finds the clone's root from any of its folders.
       command: isClone(directory)
         ? "npm run --silent before-wrangler --"
         : `node ${quoted(lastingPath(directory, programFile("before-wrangler")))}`,

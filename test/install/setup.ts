@@ -12,7 +12,7 @@ declare module "vitest" {
     sources: Readonly<Record<"tarball" | "git" | "client", string>>;
     /** The working tree without the files of .dockerignore. */
     checkout: string;
-    /** The folder with the `node` of version 20, on which the client runs and the commands refuse to. */
+    /** The folder with the `node` of version 20, on which the commands refuse to run. */
     oldNode: string;
   }
 }

@@ -64,10 +64,10 @@ describe.runIf(spawnSync("git", ["cat-file", "-e", RELEASE], { cwd: import.meta.
       expect(next).toBeGreaterThan(Number(printed.stdout));
     });
 
-    test("the methods work in the machine's own Node, which then exits", async () => {
+    test("the methods work in a process of Node, which then exits", async () => {
       const file = join(released, "tour.mjs");
       writeFileSync(file, `console.log(JSON.stringify(await ${tourAs("node")}));`);
-      const { stdout } = await promisify(execFile)(process.env.npm_node_execpath ?? process.execPath, [file]);
+      const { stdout } = await promisify(execFile)(process.execPath, [file]);
       expect(JSON.parse(stdout)).toEqual(EXPECTED);
     });
 

@@ -1,7 +1,7 @@
 /** Nothing supervises the supervisor, and a service manager notices only its exit. A shell turns a freeze into one. */
 import { spawn } from "node:child_process";
+import { startReaper } from "../../../infra/base/runtime/reaper.ts";
 import { FROZEN } from "../../../infra/base/runtime/watchdog.ts";
-import { startReaper } from "../../../infra/bin/reaper.js";
 
 const BEAT_EVERY_MS = 3_000;
 /**

@@ -154,6 +154,6 @@ export function hasExactNumber(value: unknown): boolean {
 
 /** Converts a `JSON.rawJSON` number to an ordinary one, for fields in which 5.0 and 5 are equivalent. */
 export function plainNumber(value: unknown): unknown {
-  // The client's local routing calls this on Node 20, which has no such numbers.
+  // The client's local routing also calls this in browsers that have no such numbers.
   return JSON.isRawJSON?.(value) ? Number(value.rawJSON) : value;
 }

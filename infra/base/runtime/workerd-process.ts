@@ -7,8 +7,8 @@ import type { NetConnectOpts, Socket } from "node:net";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ClockWatch } from "../../../hub-core/base/time/clock-watch.ts";
-import { startReaper } from "../../bin/reaper.js";
 import { readBatchedLines, withoutReadAhead } from "./batched-lines.ts";
+import { startReaper } from "./reaper.ts";
 import { endingOf } from "./supervised-process.ts";
 import { FROZEN, watchForFreeze } from "./watchdog.ts";
 

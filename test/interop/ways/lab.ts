@@ -1,12 +1,10 @@
 /** Puts each application behind nginx, a node and a planet's site Worker, with one host name for each way. */
 import { randomBytes } from "node:crypto";
-import { createRequire } from "node:module";
 import { userInfo } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, vi } from "vitest";
 import { Tunnel } from "../../../addons/tunnels/agent/tunnel.ts";
 import { tunnelUrl } from "../../../hub-core/base/network/endpoint-address.ts";
-import { ROOT } from "../../../infra/base/layout.ts";
 import { startFederation, type TestFederation } from "../../../infra/local/testing/index.ts";
 import { CertificateAuthority } from "../../hubs/certificates.ts";
 import type { Workspace } from "../workspace.ts";
@@ -95,11 +93,11 @@ export class Lab {
   }
 
   /** The agent's end runs in this process, so an error that would end an agent fails the run. */
-  async openTunnels(served: Served, AgentsEnd = Tunnel): Promise<void> {
+  async openTunnels(served: Served): Promise<void> {
     for (const [runtime, { url, token }] of this.#access) {
       const name = `${served.id}-${runtime}-tunnel`;
       const { signal: stop } = new AbortController();
-      const tunnel = new AgentsEnd(
+      const tunnel = new Tunnel(
         { edges: [url], token: async () => token, coordinates: null, namespace: null, log: () => undefined, stop },
         { clusterId: name, namespace: null, endpoints: [`http://127.0.0.1:${this.portOf(served)}`] },
       );
@@ -115,20 +113,6 @@ export class Lab {
     }
     // Polling would reach only one of the planet's site processes.
     await sleep(CATALOG_IS_RECENT_MS);
-  }
-
-  /** The class of version 0.1.0, or null if the clone lacks its commit. */
-  async releasedTunnel(): Promise<typeof Tunnel | null> {
-    const unpack = [
-      'mkdir old && git -C "$0" archive fa5766c package.json client hub-core infra lib | tar -xC old',
-      'ln -s "$0/node_modules" old',
-      // That version uses an interface that undici 8 lacks.
-      'mkdir old/infra/node_modules && ln -s "$0/node_modules/undici-7" old/infra/node_modules/undici',
-    ].join(" && ");
-    const { code } = await this.workspace.run("sh", ["-c", unpack, ROOT]);
-    return code === 0
-      ? createRequire(import.meta.url)(`${this.workspace.folder}/old/infra/agent/tunnel/tunnel.ts`).Tunnel
-      : null;
   }
 
   get openStreams(): number {

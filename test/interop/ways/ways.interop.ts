@@ -95,14 +95,6 @@ describeInPrivateNetwork(PROGRAMS, "every way to an application", () => {
     test.each(["worker-address", "worker-tunnel"] as const)("%s has only the documented differences", (way) =>
       expectTheSame(way, EXCHANGES.filter(passesWorker), withinWorkerLimits),
     );
-
-    test("an agent of version 0.1.0 still carries what it could", async (context) => {
-      const released = (await lab.releasedTunnel()) ?? context.skip("the clone lacks this commit");
-      await lab.closeTunnels();
-      await lab.openTunnels(GENERATED, released);
-      for (const way of ["node-tunnel", "worker-tunnel"] as const)
-        await expectTheSame(way, EXCHANGES.filter(passesWorker).filter(passesReleasedAgent), withinWorkerLimits);
-    });
   });
 
   test("a distant gRPC server sends 1 MB in a round trip and outlives a lost connection, as behind nginx", async () => {
@@ -166,10 +158,4 @@ describeInPrivateNetwork(PROGRAMS, "every way to an application", () => {
 /** "Limits of the Worker runtime" says that a Worker refuses the others. */
 function passesWorker(exchange: Exchange): boolean {
   return exchange.kind === "plain" ? exchange.method !== "MKCALENDAR" : exchange.kind === "websocket";
-}
-
-function passesReleasedAgent(exchange: Exchange): boolean {
-  if (exchange.kind !== "plain") return exchange.kind === "websocket" && exchange.protocol !== null;
-  const { interim, upload, download } = exchange;
-  return interim !== 100 && !/close|cut/.test(download.framing) && !upload.lines.flat().includes("Set-Cookie");
 }

@@ -2,7 +2,7 @@
 import { execFile, spawn } from "node:child_process";
 import { promisify } from "node:util";
 import { splitLines } from "../../../../infra/base/runtime/lines.ts";
-import { startReaper } from "../../../../infra/bin/reaper.js";
+import { startReaper } from "../../../../infra/base/runtime/reaper.ts";
 
 interface CaddyProcess {
   /** Its log, which ends when it exits. */

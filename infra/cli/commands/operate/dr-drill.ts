@@ -11,7 +11,7 @@ import type { Target } from "../../../base/api.ts";
 import { CommandError, EXIT } from "../../../base/errors.ts";
 import { programFile } from "../../../base/layout.ts";
 import { counted } from "../../../base/plural.ts";
-import { afterExit } from "../../../bin/reaper.js";
+import { afterExit } from "../../../base/runtime/reaper.ts";
 import type { FederationState } from "../../../local/federation-state.ts";
 import { portIsFree } from "../../../local/ports.ts";
 import { readBackup } from "../../backup/backup-file.ts";
