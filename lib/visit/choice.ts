@@ -31,6 +31,21 @@ const futileWaitAt = new WeakMap<Outliers, Millis>();
 
 type Sent = Pick<Call<Answer>, "transport" | "isAnsweredOnce" | "isUpgrade">;
 
+interface SessionChoice {
+  /** The first ranking, in the order of `#ordered`. */
+  readonly first: Target[];
+  readonly kept: Target | null;
+}
+
+interface TrialChoice {
+  /** The endpoint that gets the request instead of the visitor's own, because that one would fail it. */
+  readonly peer?: Target;
+  readonly trial: Trial;
+  readonly beginsWithTrial: boolean;
+}
+
+const NO_TRIAL: TrialChoice = { trial: null, beginsWithTrial: false };
+
 /** The result of the phase `choose`. A request gets a new one with each lease. Most rules only change the router's order. */
 export class VisitChoice implements Choice {
   readonly named: readonly Target[];
@@ -64,47 +79,28 @@ export class VisitChoice implements Choice {
   /** `session` is null if the service has no affinity. */
   constructor(context: VisitContext, call: Sent, ranked: Target[], session: VisitorSession | null, active?: ClusterId) {
     const { visit, service, rules, source } = context;
-    const pinned = session?.pinned;
     this.#context = context;
     this.#call = call;
     this.#session = session;
     this.#active = active;
     this.stats = source.stats;
 
-    // A visitor whose endpoint is ejected has no session left to lose.
-    const first = this.#ordered(ranked, [], !pinned || this.#isEjected(pinned));
-    const kept = pinned && this.#mayKeep(pinned, first) ? pinned : null;
-    const open = this.#orLastResorts(first);
+    const { first, kept } = this.#chooseForSession(ranked);
     this.#kept = kept;
-    this.#open = open;
+    this.#open = this.#orLastResorts(first);
     this.#mayBeReplaced = first.length > 0 && !active;
 
-    const own = kept ?? first[0];
-    const doubt = own && this.#cautionOf(own);
-    // Only a visitor can show that a peer does better. The cookie stays as it is.
-    const triesPeer = doubt?.failsAll && !active && (kept || doubt.state === "failing");
-    const peer = triesPeer ? this.#peerFor(doubt, first[0]) : undefined;
+    const { peer, trial, beginsWithTrial } = this.#chooseTrial(first[0]);
+    this.trial = trial;
+    this.beginsWithTrial = beginsWithTrial;
+
     const lead = peer ?? kept;
-    this.trial = peer
-      ? "peer"
-      : (kept ? doubt?.failsAll : doubt?.state === "failing" || isDoubted(doubt))
-        ? "doubted"
-        : null;
-    this.beginsWithTrial =
-      !lead && this.#isRepeatable && isDoubted(doubt) && open.some((other) => !isDoubted(this.#cautionOf(other)));
-    this.named = lead ? [lead, ...open.filter((each) => !isSameEndpoint(each, lead))] : open;
+    this.named = lead ? ledBy(lead, this.#open) : this.#open;
     this.keepsFirst = kept
       ? decide(DECISIONS.keepEjected, { holdsSession: true, isRefusing: this.#isRefusing() })
       : peer !== undefined;
+    this.spillable = this.#limitSpilling();
 
-    // A session stays, and a doubted endpoint needs its trials.
-    const mayHost = (other: Target): boolean =>
-      !lead &&
-      !this.trial &&
-      !source.health?.endpoints.areAllSlow &&
-      !isDoubted(this.#cautionOf(other)) &&
-      this.#cautionOf(other)?.state !== "failing";
-    this.spillable = source.spillable && { ...source.spillable, mayHost };
     this.page = rules.tellsPagesApart ? visit.path : undefined;
     this.visitor = rules.tellsPagesApart ? stickyKeyOf(visit) : undefined;
     this.mayEject = service.mayEject;
@@ -151,6 +147,49 @@ export class VisitChoice implements Choice {
     return isDue ? affinity.cookieFor(target, this.#context.visit) : null;
   }
 
+  /** Orders the first ranking, and decides whether the visitor stays at the endpoint of the session. */
+  #chooseForSession(ranked: Target[]): SessionChoice {
+    const pinned = this.#session?.pinned;
+    // A visitor whose endpoint is ejected has no session left to lose.
+    const mayTry = !pinned || this.#isEjected(pinned);
+    const first = this.#ordered(ranked, [], mayTry);
+    return { first, kept: pinned && this.#mayKeep(pinned, first) ? pinned : null };
+  }
+
+  /** Decides whether the request tests an endpoint. `best` is the first endpoint of the ranking. */
+  #chooseTrial(best: Target | undefined): TrialChoice {
+    const own = this.#kept ?? best;
+    const caution = own && this.#cautionOf(own);
+    if (!caution) return NO_TRIAL;
+    const hasSession = this.#kept !== null;
+    const isFailing = caution.state === "failing";
+
+    // Only a visitor can show that a peer does better. The cookie stays as it is.
+    const triesPeer = caution.failsAll && !this.#active && (hasSession || isFailing);
+    const peer = triesPeer ? this.#peerFor(caution, best) : undefined;
+    if (peer) return { peer, trial: "peer", beginsWithTrial: false };
+
+    const isTested = hasSession ? caution.failsAll : isFailing || isDoubted(caution);
+    if (!isTested) return NO_TRIAL;
+    const isTrusted = (other: Target): boolean => !isDoubted(this.#cautionOf(other));
+    const beginsWithTrial = !hasSession && this.#isRepeatable && isDoubted(caution) && this.#open.some(isTrusted);
+    return { trial: "doubted", beginsWithTrial };
+  }
+
+  /** Limits the endpoints to which the request may spill. Undefined if it cannot spill at all. */
+  #limitSpilling(): Spillable | undefined {
+    const { source } = this.#context;
+    if (!source.spillable) return undefined;
+    // A session stays, and a doubted endpoint needs its trials.
+    const mayLeave = this.#kept === null && this.trial === null;
+    const mayHost = (other: Target): boolean => {
+      if (!mayLeave || source.health?.endpoints.areAllSlow) return false;
+      const caution = this.#cautionOf(other);
+      return !isDoubted(caution) && caution?.state !== "failing";
+    };
+    return { ...source.spillable, mayHost };
+  }
+
   get #health(): HealthSource {
     return healthOf(this.#context.source);
   }
@@ -192,7 +231,7 @@ export class VisitChoice implements Choice {
       isWanted &&
       (passed.find((each) => this.#tries(each)) ?? unranked.find((each) => this.#isOpen(each) && this.#tries(each)));
     const lead = trial || (passed[0] && this.#cautionOf(passed[0])?.spreads && this.#spread(all.slice(1)));
-    if (lead) return [lead, ...open.filter((each) => !isSameEndpoint(each, lead))];
+    if (lead) return ledBy(lead, open);
     return open.length > 0 || this.#hasAnswer ? open : found;
   }
 
@@ -307,4 +346,8 @@ export class VisitChoice implements Choice {
     if (needsNext && moved.length === 0) futileWaitAt.set(outliers, now);
     return moved;
   }
+}
+
+function ledBy(lead: Target, targets: readonly Target[]): Target[] {
+  return [lead, ...targets.filter((each) => !isSameEndpoint(each, lead))];
 }
