@@ -8,7 +8,7 @@ import { answered, type Reply, refused } from "../../hub-core/base/problem.ts";
 import { Random } from "../../hub-core/base/random.ts";
 import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
 import { MirrorSource } from "../../hub-core/catalog/mirror/index.ts";
-import { askRouter, Router } from "../../hub-core/catalog/routing/index.ts";
+import { Router } from "../../hub-core/catalog/routing/index.ts";
 import { hubView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
 import type { AllRules } from "../../hub-core/services/store/declarations.ts";
@@ -80,10 +80,7 @@ export class TestEdge {
     }
     if (request.kind !== "route") return revoked.length > 0 ? refused(401, "token_revoked", "revoked") : answered({});
     const config = { maxGraphCacheSize: 100 };
-    return askRouter(
-      new Router({ self: HUB, catalog, config, metrics: new Metrics(), random: new Random(0) }),
-      request,
-      Date.now(),
-    );
+    const router = new Router({ self: HUB, catalog, config, metrics: new Metrics(), random: new Random(0) });
+    return router.ask(request, Date.now());
   }
 }

@@ -4,7 +4,7 @@ import type { DrizzleSqliteDODatabase } from "drizzle-orm/durable-sqlite";
 import type { StoredWrite } from "../../hub-core/base/machine/outbox.ts";
 import { answered, type Reply, refused } from "../../hub-core/base/problem.ts";
 import type { HubId, Millis } from "../../hub-core/base/types.ts";
-import { addFigures, STEP_MS, STEPS, type Step, startOf } from "../../hub-core/services/traffic/figures.ts";
+import { addFigures, KEPT_MS, STEP_MS, STEPS, type Step, startOf } from "../../hub-core/services/traffic/figures.ts";
 import {
   MAX_ROWS_READ,
   partOf,
@@ -12,7 +12,6 @@ import {
   type TrafficQuery,
   type Unstored,
 } from "../../hub-core/services/traffic/parts.ts";
-import { KEPT_MS } from "../../hub-core/services/traffic/retention.ts";
 import type { Series, Span, StoredJournal, TrafficRow } from "../../hub-core/services/traffic/rows.ts";
 import { type Rows, rowIn } from "../../hub-core/services/traffic/table.ts";
 import type { AddedTables } from "../storage/index.ts";

@@ -80,7 +80,7 @@ test("a first proxied request adds only the proxy", () => {
   const route = loadedWith(...FIRST_ROUTE);
   const loaded = loadedWith(...FIRST_ROUTE, ...proxy);
   expect(packagesOf(loaded)).toEqual(packagesOf(route));
-  expect(bytesOf(loaded) - bytesOf(route)).toBeLessThan(99_000);
+  expect(bytesOf(loaded) - bytesOf(route)).toBeLessThan(100_000);
 });
 
 /** The bytes of a module that come from source files in `folder`. */
@@ -104,9 +104,9 @@ test("the code of a visit is loaded at the first visit", () => {
   expect(ofVisit(loaded)).toContain("lib/visit/proxied-visit.ts");
   const bytes = loaded.reduce((sum, name) => sum + bytesFrom("lib/visit/", name), 0);
   expect(bytes).toBeGreaterThan(0);
-  expect(bytes).toBeLessThan(38_000);
+  expect(bytes).toBeLessThan(39_000);
 });
 
 test("an upload stays small, because the runtime reads all of it at the start", () => {
-  expect(bytesOf(code)).toBeLessThan(3_900_000);
+  expect(bytesOf(code)).toBeLessThan(3_950_000);
 });

@@ -12,7 +12,6 @@ import {
   type RouteAnswer,
   type RouteQuestion,
   type Router,
-  routeShares,
   STRATEGIES,
 } from "../../hub-core/catalog/routing/index.ts";
 import { clusterView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
@@ -142,7 +141,7 @@ export class Asked {
 
   /** The shares that a what-if simulation uses. */
   shares(more: Partial<RouteQuestion> = {}, router = this.#router): Parts {
-    const shares = routeShares(router, { ...this.#question, ...more }, NOW);
+    const shares = router.shares({ ...this.#question, ...more }, NOW);
     return Object.fromEntries(shares.map(({ to, part }) => [to, part]));
   }
 

@@ -19,8 +19,6 @@ import {
   type RouteQuestion,
   type Router,
   rankOf,
-  routeLevels,
-  routeShares,
   rowOf,
 } from "../../../hub-core/catalog/routing/index.ts";
 import { randomUuid } from "../../../lib/http/random-ids.ts";
@@ -132,9 +130,9 @@ export function rankedEndpoints(
     region = chooseRegion(serving, home, asked.position);
   }
   const question = onItsSide({ ...anywhere, region }, splits);
-  const shares = routeShares(router, question, now).sort((a, b) => b.part - a.part);
+  const shares = router.shares(question, now).sort((a, b) => b.part - a.part);
   const used = new Set(shares.map(({ to }) => to));
-  const fallbacks = (name.isNearestOnly ? [] : routeLevels(router, question, MAX_ENDPOINTS, now))
+  const fallbacks = (name.isNearestOnly ? [] : router.levels(question, MAX_ENDPOINTS, now))
     .map((level) => level.filter(({ to }) => !used.has(to)))
     .filter((level) => level.length > 0);
   const clusters = [shares, ...fallbacks].flatMap((level, index) =>

@@ -3,7 +3,6 @@
 import type { ReplyContext } from "../../base/machine/outbox.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import { type GroupId, type HubId, unreachable } from "../../base/types.ts";
-import { release } from "../../base/wire/bytes.ts";
 import type { KeyAnswer, KeyValues } from "../../base/wire/key-values.ts";
 import { applyRest, type Consensus, GroupState, type VoterLoss } from "../../protocols/consensus/index.ts";
 import { StrongKeyValues } from "../../protocols/state/strong/index.ts";
@@ -130,7 +129,7 @@ export function describedKeys(consensus: Consensus): KeyValues {
 export function latestKeys({ group, raft, replication, state }: Consensus): KeyValues {
   if (replication.applied === raft.state.log.lastIndex) return state.keyValues;
   const copy = new GroupState({ group, keyValues: new StrongKeyValues(group), validate: () => null });
-  copy.restore(release(state.write()));
+  copy.restore(state.write().release());
   applyRest(raft.state.log, replication.applied, copy);
   return copy.keyValues;
 }

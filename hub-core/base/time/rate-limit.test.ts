@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { MAX_CALLERS, type RateLimit, TendedRateLimit } from "./rate-limit.ts";
+import { MAX_CALLERS, RateLimit } from "./rate-limit.ts";
 
-const limit = () => new TendedRateLimit({ perSecond: () => 10, burstMs: 2_000 });
+const limit = () => new RateLimit({ perSecond: () => 10, burstMs: 2_000 });
 const taken = (of: RateLimit, caller: string, now: number, times: number): number =>
   Array.from({ length: times }, () => of.take(caller, now)).filter((free) => free === null).length;
 

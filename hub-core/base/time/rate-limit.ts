@@ -22,38 +22,35 @@ export interface RateLimitOptions {
 }
 
 export class RateLimit {
-  protected readonly o: RateLimitOptions;
+  readonly #o: RateLimitOptions;
   /** When each caller's bucket will be full, least recently seen caller first. */
-  protected readonly fullAt = new BoundedMap<string, Millis>(MAX_CALLERS, () => this.o.drops?.dropped("callers"));
+  readonly #fullAt = new BoundedMap<string, Millis>(MAX_CALLERS, () => this.#o.drops?.dropped("callers"));
 
   constructor(options: RateLimitOptions) {
-    this.o = options;
+    this.#o = options;
   }
 
   /** Returns null if a token was taken, otherwise the time at which the next one is available. */
   take(caller: string, now: Millis): Millis | null {
-    const { burstMs } = this.o;
-    const before = Math.max(now, this.fullAt.get(caller) ?? now);
-    const after = before + 1_000 / this.o.perSecond();
+    const { burstMs } = this.#o;
+    const before = Math.max(now, this.#fullAt.get(caller) ?? now);
+    const after = before + 1_000 / this.#o.perSecond();
     const isTaken = after <= now + burstMs;
-    this.fullAt.renew(caller, isTaken ? after : before);
+    this.#fullAt.renew(caller, isTaken ? after : before);
     return isTaken ? null : after - burstMs;
   }
-}
 
-/** A bundler cannot drop unused methods, so those that only a hub needs have their own class. */
-export class TendedRateLimit extends RateLimit {
   /** Removes full buckets, which are equivalent to absent ones. Returns the number removed. */
   cleanUp(now: Millis): number {
-    const before = this.fullAt.size;
-    for (const [caller, fullAt] of this.fullAt) if (fullAt <= now) this.fullAt.delete(caller);
-    return before - this.fullAt.size;
+    const before = this.#fullAt.size;
+    for (const [caller, fullAt] of this.#fullAt) if (fullAt <= now) this.#fullAt.delete(caller);
+    return before - this.#fullAt.size;
   }
 
   /** Returns the largest used fraction of any caller's bucket, from 0 to 1. */
   used(now: Millis): number {
     let latest = now;
-    for (const fullAt of this.fullAt.values()) latest = Math.max(latest, fullAt);
-    return (latest - now) / this.o.burstMs;
+    for (const fullAt of this.#fullAt.values()) latest = Math.max(latest, fullAt);
+    return (latest - now) / this.#o.burstMs;
   }
 }

@@ -21,6 +21,7 @@ const MAX_COPIED_CHARS = 1_024;
 
 export class Writer {
   #bytes: Uint8Array;
+  #view: DataView | null = null;
   #length = 0;
   #version: number;
 
@@ -64,6 +65,13 @@ export class Writer {
     this.#bytes[this.#length++] = rest;
   }
 
+  f64(value: number): void {
+    this.#reserve(8);
+    this.#view ??= new DataView(this.#bytes.buffer);
+    this.#view.setFloat64(this.#length, value, true);
+    this.#length += 8;
+  }
+
   raw(value: Uint8Array): void {
     this.#reserve(value.length);
     this.#bytes.set(value, this.#length);
@@ -92,6 +100,12 @@ export class Writer {
     this.raw(utf8);
   }
 
+  prepend(value: Uint8Array): void {
+    this.#reserve(value.length);
+    this.#bytes.copyWithin(value.length, 0, this.#length).set(value);
+    this.#length += value.length;
+  }
+
   /** Truncates the output to `length` bytes. */
   cut(length: number): void {
     this.#length = Math.min(this.#length, length);
@@ -105,6 +119,12 @@ export class Writer {
   /** Returns the output from offset `start` without a copy. It is valid until the next write. */
   since(start: number): Uint8Array {
     return this.#bytes.subarray(start, this.#length);
+  }
+
+  /** Returns the output, without a copy unless most of the buffer is unused. The writer must not be used again. */
+  release(): Uint8Array<ArrayBuffer> {
+    if (this.#length < this.#bytes.length / 2) return this.finish();
+    return this.#bytes.subarray(0, this.#length) as Uint8Array<ArrayBuffer>;
   }
 
   #ascii(value: string): boolean {
@@ -127,19 +147,8 @@ export class Writer {
     const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;
+    this.#view = null;
   }
-}
-
-export function prepend(writer: Writer, value: Uint8Array): void {
-  const { length } = writer;
-  writer.raw(value);
-  writer.since(0).copyWithin(value.length, 0, length).set(value);
-}
-
-/** Returns the output, without a copy unless most of the buffer is unused. The writer must not be used again. */
-export function release(writer: Writer): Uint8Array<ArrayBuffer> {
-  const output = writer.since(0) as Uint8Array<ArrayBuffer>;
-  return output.length < output.buffer.byteLength / 2 ? writer.finish() : output;
 }
 
 /** Size of the cache of recent texts. The same ids are decoded repeatedly. */
@@ -160,11 +169,6 @@ export class Reader {
     this.kinds = kinds;
     this.version = version;
     this.#bytes = bytes;
-  }
-
-  /** All bytes, including those that have been read. */
-  get input(): Uint8Array {
-    return this.#bytes;
   }
 
   get remaining(): number {
@@ -198,6 +202,13 @@ export class Reader {
       scale *= 0x80;
     }
     throw new DecodeError("integer of more than 8 bytes");
+  }
+
+  f64(): number {
+    this.#need(8);
+    const value = new DataView(this.#bytes.buffer, this.#bytes.byteOffset + this.#at, 8).getFloat64(0, true);
+    this.#at += 8;
+    return value;
   }
 
   raw(length: number): Uint8Array {
@@ -240,9 +251,25 @@ export class Reader {
     return this.since(start);
   }
 
+  /** A hash of the next bytes, up to `length` of them. */
+  hashAhead(length: number): number {
+    return hashBytes(this.#bytes, this.#at, length);
+  }
+
   /** Peeks at the next byte. Returns 0 at the end of the input. */
   get next(): number {
     return this.#bytes[this.#at] ?? 0;
+  }
+
+  /** Consumes the next bytes if they equal `expected`, and returns whether they did. */
+  skip(expected: Uint8Array): boolean {
+    const { length } = expected;
+    if (length > this.remaining) return false;
+    const bytes = this.#bytes;
+    const at = this.#at;
+    for (let i = 0; i < length; i++) if (bytes[at + i] !== expected[i]) return false;
+    this.#at += length;
+    return true;
   }
 
   /** Returns the bytes read since offset `start`, without a copy. */

@@ -78,22 +78,13 @@ export function cachedCodec<T extends object>(
     return length;
   };
   const read = (r: Reader): T => {
-    const slot = hashBytes(r.input, r.position, keyLength(r.next)) % slots;
+    const slot = r.hashAhead(keyLength(r.next)) % slots;
     const known = kept[slot];
-    if (known?.version === r.version && isReadable(known.value, r) && skip(r, known.bytes)) return known.value;
+    if (known?.version === r.version && isReadable(known.value, r) && r.skip(known.bytes)) return known.value;
     const start = r.position;
     const value = codec.read(r);
     keep(slot, r.version, r.since(start), value);
     return value;
   };
   return { write, read, size };
-}
-
-/** Consumes the next bytes if they equal `expected`, and returns whether they did. */
-function skip(r: Reader, expected: Uint8Array): boolean {
-  const [{ length }, { input, position }] = [expected, r];
-  if (length > r.remaining) return false;
-  for (let i = 0; i < length; i++) if (input[position + i] !== expected[i]) return false;
-  r.advance(length);
-  return true;
 }

@@ -69,19 +69,10 @@ export const bool: Codec<boolean> = {
   },
 };
 
-const double = /* @__PURE__ */ new Uint8Array(8);
-const doubleView = /* @__PURE__ */ (() => new DataView(double.buffer))();
-
 /** A finite double-precision number. */
 export const f64: Codec<number> = {
-  write: (w, value) => {
-    doubleView.setFloat64(0, value, true);
-    w.raw(double);
-  },
-  read: (r) => {
-    double.set(r.view(double.length));
-    return finite(doubleView.getFloat64(0, true));
-  },
+  write: (w, value) => w.f64(value),
+  read: (r) => finite(r.f64()),
 };
 
 /** A fixed-point number with a precision of 1/`steps`, within ±2⁵²/`steps`. */

@@ -1,7 +1,6 @@
 /** The format of a group's Raft log (commands, entries and snapshots), and the interface of its state machine. */
 import type { Reply } from "../problem.ts";
 import type { GroupId, HubId, Millis } from "../types.ts";
-import { prepend, release } from "./bytes.ts";
 import { id } from "./catalog.ts";
 import {
   bool,
@@ -220,8 +219,8 @@ export function encodeSnapshot(value: Snapshot): Uint8Array<ArrayBuffer> {
 
 /** Turns a writer that holds a state into its snapshot. An isolate has no room for a second copy of a large state. */
 export function intoSnapshot(head: Omit<Snapshot, "data">, data: Writer): Uint8Array<ArrayBuffer> {
-  prepend(data, encode(snapshotHead, { ...head, length: data.length }, LOG_VERSION));
-  return release(data);
+  data.prepend(encode(snapshotHead, { ...head, length: data.length }, LOG_VERSION));
+  return data.release();
 }
 
 export function decodeSnapshot(encoded: Uint8Array): Snapshot | DecodeError {

@@ -2,7 +2,6 @@
 
 export { Follower } from "./follower.ts";
 export { HeldClusters } from "./held-clusters.ts";
-export { inherit } from "./inherit.ts";
 export { decodeItems, encodeItems, type Item } from "./items.ts";
 export { Majority } from "./minority.ts";
 export { Mirror } from "./mirror.ts";

@@ -1,8 +1,8 @@
 /** A caller's copy of a catalog slice. It puts the sections of `SliceSource` together into a mirror. */
 import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
-import { ChangeMirror, type Versions } from "./change-mirror.ts";
 import { encodeItems, type Item, latencyName } from "./items.ts";
+import { Mirror } from "./mirror.ts";
 import type { MirrorAnswer } from "./mirror-source.ts";
 import { completeSlice, type Piece, piecesOf, type SliceUpdate } from "./slice-updates.ts";
 
@@ -14,7 +14,7 @@ type Present = Exclude<Item, { kind: "gone" }>;
 
 export class SliceCopy {
   /** It counts its own versions, because those of different hubs cannot be compared. */
-  readonly mirror = new ChangeMirror({ version: 0, network_version: 0, changed_at: 0 });
+  readonly mirror = new Mirror(changesOf([], { version: 0, network_version: 0, changed_at: 0 }));
   #held: SliceUpdate | null = null;
   #items: ByEncoding = new Map();
   readonly #amend: (record: ClusterRecord) => ClusterRecord;
@@ -62,7 +62,10 @@ function onlyIn(items: ByEncoding, others: ByEncoding): Map<string, Present> {
   return byName;
 }
 
-function changesOf(items: readonly Item[], at: Versions): MirrorAnswer {
+function changesOf(
+  items: readonly Item[],
+  at: Pick<MirrorAnswer, "version" | "network_version" | "changed_at">,
+): MirrorAnswer {
   return {
     ...at,
     hub_id: "",

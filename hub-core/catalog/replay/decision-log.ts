@@ -1,13 +1,12 @@
 /** Keeps recent routing decisions and their inputs, so that they can be replayed. */
 
 import { BoundedMap } from "../../base/bounded-map.ts";
-import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import { Random } from "../../base/random.ts";
 import type { Drops } from "../../base/telemetry/drops.ts";
 import { Metrics } from "../../base/telemetry/metrics.ts";
 import { type HubId, invariant, type Millis } from "../../base/types.ts";
-import type { MirrorSource } from "../mirror/index.ts";
+import type { Mirror, MirrorSource } from "../mirror/index.ts";
 import { type RouteQuestion, Router, type RoutingAnswers } from "../routing/index.ts";
 import { History } from "./history.ts";
 
@@ -94,7 +93,7 @@ export function describeDecision({ question, at, version }: MadeDecision, replay
 }
 
 /** Makes the decision again, as the hub `hubId` with this catalog. */
-export function replayOn(catalog: CatalogView, hubId: HubId, made: MadeDecision): Reply<RoutingAnswers["route"]> {
+export function replayOn(catalog: Mirror, hubId: HubId, made: MadeDecision): Reply<RoutingAnswers["route"]> {
   const self = catalog.hub(hubId);
   invariant(self !== undefined, "a hub is in its own catalog");
   const config = { maxGraphCacheSize: MAX_GRAPH_CACHE };

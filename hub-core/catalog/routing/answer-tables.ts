@@ -1,7 +1,5 @@
-/**
- * Adds the cached values that only the API's answers need: explanations and the graph of hubs. A bundler cannot drop
- * unused methods, so they are in a class that a proxy's script does not import.
- */
+/** Adds the cached values that only the API's answers need: explanations and the graph of hubs. */
+
 import type { HubView } from "../../base/machine/catalog-view.ts";
 import type { HubId } from "../../base/types.ts";
 import { cellOf } from "../view/great-circle.ts";
@@ -17,27 +15,16 @@ import { removedBy } from "./rules.ts";
 /** Bounds of the cached explanations. Each keeps its table alive, and an edge keeps its JSON text. */
 const MAX_EXPLANATIONS = 256;
 const MAX_EXPLAINED_ROWS = 4_096;
-const REVIEW_EVERY_VERSIONS = 1_024;
 
 export class AnswerTables extends RoutingTables {
   readonly #explanations = new BoundedCache<Explanation>(MAX_EXPLANATIONS, MAX_EXPLAINED_ROWS);
   #graph: HubGraph | null = null;
   #graphOf: LatencyModel | null = null;
   #graphInputs: readonly object[] = [];
-  #reviewed = 0;
 
   get cached(): { readonly entries: number; readonly hits: number; readonly misses: number } {
     const { size, hits, misses } = this.cache;
     return { entries: size, hits, misses };
-  }
-
-  /** Keeps the tables that nobody asks for from holding the records of long replaced clusters. */
-  review(): void {
-    const { version } = this.view;
-    if (Math.abs(version - this.#reviewed) < REVIEW_EVERY_VERSIONS) return;
-    for (const cached of this.cache.values()) if (cached.kind === "table") cached.table.releaseBefore(this.#reviewed);
-    this.#reviewed = version;
-    this.latest = null;
   }
 
   graph(): HubGraph {

@@ -25,13 +25,9 @@ export {
   STRATEGIES,
 } from "./question.ts";
 export {
-  askRouter,
-  expectedMs,
   type RouteAnswer,
   Router,
   type RoutingAnswers,
-  routeLevels,
-  routeShares,
   type Share,
 } from "./router.ts";
 export { RoutingTables } from "./routing-tables.ts";

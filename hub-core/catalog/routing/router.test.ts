@@ -9,7 +9,7 @@ import type { Explanation } from "./explain.ts";
 import { REPORT_FRESH_MS } from "./latency-model.ts";
 import type { RouteQuestion } from "./question.ts";
 import { STRATEGIES } from "./question.ts";
-import { askRouter, type RouteAnswer, Router } from "./router.ts";
+import { type RouteAnswer, Router } from "./router.ts";
 import { clusterView, hubView, MemoryCatalog } from "./testing/memory-catalog.ts";
 import { plainQuestion } from "./testing/question.ts";
 
@@ -342,7 +342,7 @@ describe("paths and topology", () => {
   const router = routerOver(catalog);
 
   test("ROUTE-25: paths are answered shortest first, with a backup that shares no edge; unknown hubs are named", () => {
-    const reply = askRouter(router, { kind: "paths", from: "a", to: "b", k: 2 }, 0);
+    const reply = router.ask({ kind: "paths", from: "a", to: "b", k: 2 }, 0);
     expect(reply).toMatchObject({
       ok: true,
       value: {
@@ -350,14 +350,14 @@ describe("paths and topology", () => {
         disjoint_backup: { hubs: ["a", "g", "b"], primary: { hubs: ["a", "b"] } },
       },
     });
-    const unknown = askRouter(router, { kind: "paths", from: "a", to: "nobody", k: 2 }, 0);
+    const unknown = router.ask({ kind: "paths", from: "a", to: "nobody", k: 2 }, 0);
     expect(unknown).toMatchObject({ ok: false, problem: { status: 404, code: "hub_unknown" } });
-    const tooMany = askRouter(router, { kind: "paths", from: "a", to: "b", k: 1_000 }, 0);
+    const tooMany = router.ask({ kind: "paths", from: "a", to: "b", k: 1_000 }, 0);
     expect(tooMany).toMatchObject({ ok: false, problem: { status: 400, code: "k_out_of_range" } });
   });
 
   test("ROUTE-26: the topology tells measured edges from estimated ones", () => {
-    const reply = askRouter(router, { kind: "topology" }, 0);
+    const reply = router.ask({ kind: "topology" }, 0);
     expect(reply).toMatchObject({
       ok: true,
       value: {

@@ -96,58 +96,7 @@ export interface RouterOptions {
 }
 
 /** Excludes latency reports, which the hub converts with `latencyRecords` and publishes. */
-export type RouterRequest = Exclude<RoutingRequest, { readonly kind: "latency-report" }>;
-
-/** This is no method, so that a proxy's script lacks the search for paths. */
-export function askRouter(router: Router, request: RouterRequest, now: Millis): Reply {
-  switch (request.kind) {
-    case "route":
-      return router.route(request.question, now);
-    case "paths":
-      return answerPaths(...router.network, request.from, request.to, request.k);
-    case "topology":
-      if (!request.overview) return answerTopology(...router.network, request.within ?? null);
-      return answered(overviewOf(...router.network, request.overview, request.within ?? null));
-    default:
-      return unreachable(request);
-  }
-}
-
-/**
- * Returns the shares from which `route` draws a client. Empty if no cluster is eligible. This is no method either,
- * because a proxy does not need it.
- */
-export function routeShares(router: Router, question: RouteQuestion, now: Millis): Share[] {
-  const basis = router.basis(question, now);
-  if (!basis?.ranking.levels.length) return [];
-  const { table, latency, ranking } = basis;
-  const shares = sharesOf(basis, ranking, now);
-  const by = shares.spilling.size > 0 ? "room" : ranking.equal.length > 1 ? "spread" : "score";
-  return Array.from(partsOf(table, shares), ([row, part]) => {
-    return { to: idAt(table, row), part, ms: latency.expected[slotAt(table, latency, row)] as number, by };
-  });
-}
-
-/** Returns about `count` eligible clusters in levels of equal scores, best first, with their shares of their level. */
-export function routeLevels(
-  router: Router,
-  question: RouteQuestion,
-  count: number,
-  now: Millis,
-): Pick<Share, "to" | "part">[][] {
-  const basis = router.basis(question, now);
-  if (!basis) return [];
-  const levels = furtherLevels(basis, basis.ranking.isSticky, count, now);
-  return levels.map((level) => fractionsOf(level).map(([row, part]) => ({ to: idAt(basis.table, row), part })));
-}
-
-/** Returns the expected round trip to a cluster of the question's service, whether or not it is eligible. */
-export function expectedMs(router: Router, question: RouteQuestion, to: ClusterId, now: Millis): DurationMs {
-  const basis = router.basis(question, now);
-  const row = basis ? rowOf(basis.table, to) : undefined;
-  invariant(basis !== null && row !== undefined, "the cluster offers the service");
-  return basis.latency.expected[slotAt(basis.table, basis.latency, row)] as number;
-}
+type RouterRequest = Exclude<RoutingRequest, { readonly kind: "latency-report" }>;
 
 const NONE_ELIGIBLE = "no_eligible_cluster";
 
@@ -178,8 +127,47 @@ export class Router {
     this.#tables.clear();
   }
 
-  get network(): readonly [CatalogView, ReturnType<AnswerTables["graph"]>] {
-    return [this.#options.catalog, this.#tables.graph()];
+  ask(request: RouterRequest, now: Millis): Reply {
+    const { catalog } = this.#options;
+    switch (request.kind) {
+      case "route":
+        return this.route(request.question, now);
+      case "paths":
+        return answerPaths(catalog, this.#tables.graph(), request.from, request.to, request.k);
+      case "topology":
+        if (!request.overview) return answerTopology(catalog, this.#tables.graph(), request.within ?? null);
+        return answered(overviewOf(catalog, this.#tables.graph(), request.overview, request.within ?? null));
+      default:
+        return unreachable(request);
+    }
+  }
+
+  /** Returns the shares from which `route` draws a client. Empty if no cluster is eligible. */
+  shares(question: RouteQuestion, now: Millis): Share[] {
+    const basis = this.basis(question, now);
+    if (!basis?.ranking.levels.length) return [];
+    const { table, latency, ranking } = basis;
+    const shares = sharesOf(basis, ranking, now);
+    const by = shares.spilling.size > 0 ? "room" : ranking.equal.length > 1 ? "spread" : "score";
+    return Array.from(partsOf(table, shares), ([row, part]) => {
+      return { to: idAt(table, row), part, ms: latency.expected[slotAt(table, latency, row)] as number, by };
+    });
+  }
+
+  /** Returns about `count` eligible clusters in levels of equal scores, best first, with their shares of their level. */
+  levels(question: RouteQuestion, count: number, now: Millis): Pick<Share, "to" | "part">[][] {
+    const basis = this.basis(question, now);
+    if (!basis) return [];
+    const levels = furtherLevels(basis, basis.ranking.isSticky, count, now);
+    return levels.map((level) => fractionsOf(level).map(([row, part]) => ({ to: idAt(basis.table, row), part })));
+  }
+
+  /** Returns the expected round trip to a cluster of the question's service, whether or not it is eligible. */
+  expectedMs(question: RouteQuestion, to: ClusterId, now: Millis): DurationMs {
+    const basis = this.basis(question, now);
+    const row = basis ? rowOf(basis.table, to) : undefined;
+    invariant(basis !== null && row !== undefined, "the cluster offers the service");
+    return basis.latency.expected[slotAt(basis.table, basis.latency, row)] as number;
   }
 
   /**

@@ -31,6 +31,7 @@ const CLIENTS_PER_ENTRY = 2;
 const MAX_REPORTS = 50_000;
 /** Maximum locations whose nearest waypoints are cached. Further ones are recomputed on each use. */
 const MAX_LOCATIONS = 4_096;
+const REVIEW_EVERY_VERSIONS = 1_024;
 
 /** The inputs of a decision, with the ranking derived from them. */
 export interface Basis extends DecisionInputs {
@@ -73,9 +74,10 @@ export class RoutingTables {
   protected readonly cache: BoundedCache<Cached>;
   readonly #clients: BoundedCache<Client>;
   readonly #locations = new Map<string, Location>();
-  protected latest: Latest | null = null;
+  #latest: Latest | null = null;
   #model: LatencyModel | null = null;
   #modelVersion = -1;
+  #reviewed = 0;
   #revisions = 0;
   #rankings = 0;
 
@@ -89,7 +91,16 @@ export class RoutingTables {
   clear(): void {
     this.cache.clear();
     this.#clients.clear();
-    this.latest = null;
+    this.#latest = null;
+  }
+
+  /** Keeps the tables that nobody asks for from holding the records of long replaced clusters. */
+  review(): void {
+    const { version } = this.view;
+    if (Math.abs(version - this.#reviewed) < REVIEW_EVERY_VERSIONS) return;
+    for (const cached of this.cache.values()) if (cached.kind === "table") cached.table.releaseBefore(this.#reviewed);
+    this.#reviewed = version;
+    this.#latest = null;
   }
 
   /** Returns the same model object until the network changes or a report expires. */
@@ -120,12 +131,12 @@ export class RoutingTables {
   basis(question: RouteQuestion, now: Millis): Basis | null {
     const { version } = this.view;
     const model = this.model();
-    const latest = this.latest;
+    const latest = this.#latest;
     // A busy client repeats its question, and comparing two questions is much cheaper than building a cache key.
     if (latest?.version === version && latest.model === model && isRankedAlike(latest.question, question))
       if (isValid(latest.basis.verdicts, now)) return latest.basis;
     const basis = this.#cachedBasis(question, model, now);
-    this.latest = basis && { question, version, model, basis };
+    this.#latest = basis && { question, version, model, basis };
     return basis;
   }
 

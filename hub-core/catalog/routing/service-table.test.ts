@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { Random } from "../../base/random.ts";
 import { Metrics } from "../../base/telemetry/metrics.ts";
-import { AnswerTables } from "./answer-tables.ts";
 import type { Explanation } from "./explain.ts";
 import type { RouteQuestion } from "./question.ts";
 import { Router } from "./router.ts";
+import { RoutingTables } from "./routing-tables.ts";
 import { type ClusterSpec, clusterView, hubView, MemoryCatalog } from "./testing/memory-catalog.ts";
 import { plainQuestion } from "./testing/question.ts";
 
@@ -166,7 +166,7 @@ describe("following the catalog", () => {
 
 test("a table that is not used during many changes releases its clusters, and a used one stays", () => {
   const catalog = catalogOf();
-  const tables = new AnswerTables(catalog, 100, new Metrics());
+  const tables = new RoutingTables(catalog, 100, new Metrics());
   // Without a journal that reaches back, both would be built again anyway.
   catalog.changedSince = () => [];
   const tableOf = (service: string) => tables.table({ namespace: "default", service });

@@ -2,7 +2,6 @@ import { expect, test } from "vitest";
 import type { Arm } from "../../base/config/hub-config.ts";
 import type { RouteAnswer, RouteQuestion } from "./index.ts";
 import type { Router } from "./router.ts";
-import { routeShares } from "./router.ts";
 import { type ClusterSpec, clusterView, MemoryCatalog } from "./testing/memory-catalog.ts";
 import { plainQuestion } from "./testing/question.ts";
 import { routerOver } from "./testing/router.ts";
@@ -33,10 +32,9 @@ function parts(router: Router, now = 0, more: Partial<RouteQuestion> = {}): Read
     const { cluster_id } = answer(router, `d-${i}`, now, more).chosen;
     counts[cluster_id] = (counts[cluster_id] ?? 0) + 100 / DRAWS;
   }
-  const foretold = routeShares(router, { ...plainQuestion("api", HERE), ...more }, now).map(({ to, part }) => [
-    to,
-    100 * part,
-  ]);
+  const foretold = router
+    .shares({ ...plainQuestion("api", HERE), ...more }, now)
+    .map(({ to, part }) => [to, 100 * part]);
   expectParts(counts, Object.fromEntries(foretold));
   return counts;
 }
@@ -120,7 +118,7 @@ test("ROUTE-62: an answer reports the cluster that spilled the client, and why",
 test("ROUTE-33: spilled clients find room beyond hundreds of full clusters", () => {
   const full = Array.from({ length: 300 }, (_, i) => [`near-${i}`, { ...demand(1.84), at: HERE }]);
   const far = { at: { latitude: 10, longitude: 60 }, service: { capacity: 100_000 } };
-  const shares = routeShares(routerTo({ ...Object.fromEntries(full), far }), plainQuestion("api", HERE), 0);
+  const shares = routerTo({ ...Object.fromEntries(full), far }).shares(plainQuestion("api", HERE), 0);
   expect(shares.find(({ to }) => to === "far")?.part).toBeCloseTo(0.5);
 });
 
@@ -153,7 +151,7 @@ test("ROUTE-36: a distant failure does not change the first alternative", () => 
 
 test("ROUTE-33: two failures together overfill no cluster", () => {
   const router = twoPairs(100, 75);
-  const shares = [HERE, TOKYO].flatMap((from) => routeShares(router, plainQuestion("api", from), 0));
+  const shares = [HERE, TOKYO].flatMap((from) => router.shares(plainQuestion("api", from), 0));
   const added = (id: string): number => shares.reduce((sum, { to, part }) => sum + (to === id ? 60 * part : 0), 0);
   expect(added("next")).toBeLessThan(70.01);
   expect(added("osaka")).toBeLessThan(52.51);
@@ -251,7 +249,7 @@ test("ROUTE-68: a reason names the signal that has spilled the client", () => {
 test("SPILL-5: sticky clients stay until half of the others have left", () => {
   const kept = (value: number): number | undefined => {
     const router = routerTo({ near: demand(value), next: { service: { capacity: 1_000 } } });
-    return routeShares(router, { ...plainQuestion("api", HERE), sticky: "ada" }, 0)[0]?.part;
+    return router.shares({ ...plainQuestion("api", HERE), sticky: "ada" }, 0)[0]?.part;
   };
   expect([1.84, 3.68].map(kept)).toEqual([1, 0.5]);
 });

@@ -5,7 +5,7 @@ import type { LimitsConfig } from "../../base/config/hub-config.ts";
 import { type Reply, refused } from "../../base/problem.ts";
 import type { Drops } from "../../base/telemetry/drops.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
-import { TendedRateLimit } from "../../base/time/rate-limit.ts";
+import { RateLimit } from "../../base/time/rate-limit.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 
 /**
@@ -15,13 +15,13 @@ const BURST_MS: DurationMs = 10_000;
 
 export class WriteRate {
   readonly #limits: LimitsConfig;
-  readonly #rate: TendedRateLimit;
+  readonly #rate: RateLimit;
   /** No cluster or lease may expire because its caller sends too much else, so each has this rate besides (LOAD-7). */
-  readonly #signsOfLife = new TendedRateLimit({ perSecond: () => 4, burstMs: 250 });
+  readonly #signsOfLife = new RateLimit({ perSecond: () => 4, burstMs: 250 });
 
   constructor(limits: LimitsConfig, drops: Drops) {
     this.#limits = limits;
-    this.#rate = new TendedRateLimit({ perSecond: () => limits.maxWritesPerSecond, burstMs: BURST_MS, drops });
+    this.#rate = new RateLimit({ perSecond: () => limits.maxWritesPerSecond, burstMs: BURST_MS, drops });
   }
 
   /**

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import type { HubId } from "../../base/types.ts";
-import { prepend } from "../../base/wire/bytes.ts";
 import { settledGroup } from "./group.test-helper.ts";
 import type { Stage } from "./stage.test-helper.ts";
 
@@ -94,7 +93,7 @@ test("RAFT-34: a snapshot in an unknown format leaves the state unchanged", () =
   const writeState = state.write.bind(state);
   state.write = () => {
     const writer = writeState();
-    prepend(writer, Uint8Array.of(99));
+    writer.prepend(Uint8Array.of(99));
     return writer;
   };
   write(stage, leader, 40, 60_000);

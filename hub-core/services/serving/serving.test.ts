@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Arm } from "../../base/config/hub-config.ts";
-import { onItsSide, routeShares } from "../../catalog/routing/index.ts";
+import { onItsSide } from "../../catalog/routing/index.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../catalog/routing/testing/memory-catalog.ts";
 import { plainQuestion } from "../../catalog/routing/testing/question.ts";
 import { routerOver } from "../../catalog/routing/testing/router.ts";
@@ -41,7 +41,7 @@ test("SITE-19: the clusters that serve are exactly those that the router chooses
       const router = routerOver(catalog, hub);
       const splits = { api: arms };
       const question = { ...plainQuestion("api", HERE), ...(active !== undefined && { active }) };
-      const shares = [0, 9_999].flatMap((part) => routeShares(router, onItsSide({ ...question, part }, splits), 1));
+      const shares = [0, 9_999].flatMap((part) => router.shares(onItsSide({ ...question, part }, splits), 1));
       const serving = serversOf({ catalog, splits, activeOf: () => active }, "default", "api").filter(
         (one) => one.serves,
       );

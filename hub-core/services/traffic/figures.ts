@@ -5,9 +5,15 @@ import type { Figures, Retries, TrafficRow } from "./rows.ts";
 
 export const STATUS_CLASSES = ["1xx", "2xx", "3xx", "4xx", "5xx"] as const;
 
-export const STEP_MS = { minute: 60_000, hour: 3_600_000, day: 86_400_000 } as const;
+const DAY_MS = 86_400_000;
+export const STEP_MS = { minute: 60_000, hour: 3_600_000, day: DAY_MS } as const;
 export type Step = keyof typeof STEP_MS;
 export const STEPS = ["minute", "hour", "day"] as const satisfies readonly Step[];
+export const KEPT_MS: Readonly<Record<Step, DurationMs>> = {
+  minute: 2 * DAY_MS,
+  hour: 90 * DAY_MS,
+  day: 90 * DAY_MS,
+};
 
 export function startOf(step: Step, at: Millis): Millis {
   return at - (at % STEP_MS[step]);

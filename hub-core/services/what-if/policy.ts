@@ -3,16 +3,7 @@
 import type { Splits } from "../../base/config/index.ts";
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, Millis } from "../../base/types.ts";
-import {
-  armsOf,
-  expectedMs,
-  isWindowOpen,
-  type RouteQuestion,
-  routeShares,
-  type Share,
-  sidesOf,
-  tierOf,
-} from "../../catalog/routing/index.ts";
+import { armsOf, isWindowOpen, type RouteQuestion, type Share, sidesOf, tierOf } from "../../catalog/routing/index.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
 import type { ActiveService } from "../active/answers.ts";
 import { type ServiceName, serviceKey } from "../active/lease.ts";
@@ -69,7 +60,7 @@ export function sharesOf(view: CatalogCopy, policy: Policy, group: ClientGroup, 
     const record = serversIn(view, policy, group).find(({ serves }) => serves)?.cluster.record;
     if (!record) return [];
     return [
-      { to: record.clusterId, part: 1, ms: expectedMs(router, questionOf(group), record.clusterId, now), by: "score" },
+      { to: record.clusterId, part: 1, ms: router.expectedMs(questionOf(group), record.clusterId, now), by: "score" },
     ];
   }
   const question = questionOf(group);
@@ -79,10 +70,10 @@ export function sharesOf(view: CatalogCopy, policy: Policy, group: ClientGroup, 
     const record = view.cluster(to)?.record;
     return !record || (record.state !== "maintenance" && !isWindowOpen(record, now));
   };
-  if (!arms) return routeShares(router, question, now).filter(isInService);
+  if (!arms) return router.shares(question, now).filter(isInService);
   const merged = new Map<ClusterId, Share>();
   for (const { side, share: size } of sidesOf(arms)) {
-    for (const share of routeShares(router, { ...question, side }, now))
+    for (const share of router.shares({ ...question, side }, now))
       merged.set(share.to, { ...share, part: (merged.get(share.to)?.part ?? 0) + size * share.part });
   }
   return [...merged.values()].filter(isInService);

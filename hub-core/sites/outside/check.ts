@@ -6,7 +6,7 @@ import type { OUTSIDE_STATES } from "../../services/declaration/observed.ts";
 
 /** A site Worker answers a request with this header itself, and repeats the header. */
 export const OUTSIDE_HEADER = "x-mpreg-outside-check";
-export const OUTSIDE_HEADERS = /* @__PURE__ */ (() => ({ [OUTSIDE_HEADER]: "1", "cache-control": "no-cache" }))();
+export const OUTSIDE_HEADERS = { [OUTSIDE_HEADER]: "1", "cache-control": "no-cache" } as const;
 /** The query keeps a cache in front of the site from answering with the home page. */
 export const OUTSIDE_PATH = "/?mpreg-outside-check";
 export const OUTSIDE_TIMEOUT_MS: DurationMs = 5_000;

@@ -73,15 +73,6 @@ export const librariesOnFirstUse: Plugin = {
   },
 };
 
-/** Alerts by mail have no attachments, so they never need nodemailer's table of file types. It has 40 KB. */
-export const withoutFileTypes: Plugin = {
-  name: "without-file-types",
-  load: {
-    filter: { id: /nodemailer.*mime-types\.js$/ },
-    handler: () => 'export const detectMimeType = () => "application/octet-stream", detectExtension = () => "bin";',
-  },
-};
-
 /** rolldown's own minifier writes strings as template literals, which V8 scans more slowly. */
 export const minified: Plugin = {
   name: "minified",

@@ -10,7 +10,6 @@ import type { HubId, Millis } from "../../../hub-core/base/types.ts";
 import { DecodeError } from "../../../hub-core/base/wire/codec.ts";
 import {
   Follower,
-  inherit,
   type Mirror,
   type MirrorAnswer,
   type MirrorRequest,
@@ -198,7 +197,7 @@ export class FollowedCatalog {
     if (!isSame(splits, this.splits)) this.splits = splits;
     if (follower.mirror !== former) {
       const mayInherit = this.#inherits && !this.#isOutlived && lacks.length > 0;
-      this.inherited = mayInherit && former && follower.mirror ? inherit(follower.mirror, former, lacks) : [];
+      this.inherited = mayInherit && former && follower.mirror ? follower.mirror.inherit(former, lacks) : [];
       this.#isOutlived = false;
     }
     this.#needsSnapshot = this.inherited.some((hub) => !lacks.includes(hub));
