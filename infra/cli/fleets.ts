@@ -2,7 +2,9 @@
 
 import { join, resolve } from "node:path";
 import { usageError } from "../base/errors.ts";
+import { refuseOlderRelease } from "../base/older-release.ts";
 import { type Access, byTier } from "../base/rollout/hub-duties.ts";
+import { buildsOf } from "../base/rollout/region-health.ts";
 import type { Installer, UpdatedRegion } from "../base/rollout/rolling-update.ts";
 import { bundleWorker } from "../base/runtime/bundle.ts";
 import { useStateDirectory } from "../base/runtime/files.ts";
@@ -59,6 +61,8 @@ export async function localFleet(stateDir: string, from: string | undefined): Pr
   const regions = state.regions.map(({ region: id, url, hubs: here }) => {
     return { id, url, hubs: here, token, tiers: byTier(hubs.filter(({ region }) => region === id)) };
   });
+  const running = await Promise.all(regions.map(buildsOf));
+  refuseOlderRelease(running.flatMap((region) => [...region.values()]).flatMap((hub) => hub?.version ?? []));
   const center = hubs.find(({ tier }) => tier === "global")?.region;
   return { installer: supervisorInstalls(state, bundle), regions, center, token };
 }
@@ -92,6 +96,7 @@ export async function deployedFleet(topology: string, stateDir: string, given: s
   const { federation } = deployable;
   const previous = await previousDeployment(federation, resolve(stateDir));
   const deployed = await deployedNow(federation, { previous, token: () => token });
+  refuseOlderRelease(deployed.versions);
   const losses = lossesOf(federation, deployed);
   if (losses.length > 0) throw lossRefusal(losses, deployed);
   for (const change of changedDefaults(federation, deployed)) progress(`warning: ${change}`);

@@ -4,9 +4,6 @@
  *
  * It stops an upload by leaving that module out, which wrangler reports in two lines. After an exit code, wrangler would
  * bury the reason under a stack trace and a dump of its sockets.
- *
- * The files of 0.4.0 pass no `--split`, and let wrangler bundle one module that exports MPREG's code.
- * The files of 0.3.0 pass no flag, and their `main` is MPREG's own code. Their regions pass the bundled federation.
  */
 
 import { mkdir, rm } from "node:fs/promises";
@@ -14,7 +11,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { scriptOf } from "../../hub-core/base/config/index.ts";
 import { outgoingCallsOf } from "../../lib/outgoing-calls.ts";
-import { DEVELOPMENT_ENTRY, DIST, WORKER_ENTRY } from "../base/layout.ts";
+import { DEVELOPMENT_ENTRY, DIST } from "../base/layout.ts";
 import { readText, writeWhole } from "../base/runtime/files.ts";
 import { buildConsole } from "../build/console/build.ts";
 import { DEFAULT_STATE_DIR } from "../local/federation-state.ts";
@@ -24,50 +21,54 @@ import { regionScript, writeScript } from "./region-script.ts";
 import { developmentScript, lastWritten, wranglerFolder } from "./repository-files.ts";
 import { guardFile, uploadRefusal } from "./upload-check.ts";
 import { wranglerArguments, wranglerCall } from "./wrangler-call.ts";
-import { entryOf } from "./wrangler-toml.ts";
+import { entryOf, OUTDATED_FILE } from "./wrangler-toml.ts";
 
 /** Values of `WRANGLER_COMMAND` that upload nothing. */
 const LOCAL_COMMANDS = ["dev", "types"];
 
-const { values, positionals } = parseArgs({
+const { values } = parseArgs({
   options: { region: { type: "string" }, split: { type: "boolean" }, development: { type: "boolean" } },
+  // An outdated wrangler file passes a path, and must get the refusal below.
   allowPositionals: true,
 });
+if (!values.development && !(values.region && values.split)) {
+  console.error(`Nothing was uploaded. ${OUTDATED_FILE}`);
+  process.exit(1);
+}
 const args = await wranglerArguments();
 const call = wranglerCall(args, process.env);
 /** In a clone, npm has left wrangler's folder for the project's. */
 const cwd = (process.env.npm_lifecycle_event === "before-wrangler" && process.env.INIT_CWD) || process.cwd();
-const split = values.split && values.region ? regionBuild(values.region, call, cwd) : null;
+const split = values.region ? regionBuild(values.region, call, cwd) : null;
 const folder = split?.folder ?? wranglerFolder();
-const entry = values.region || values.development ? join(folder.directory, entryOf(values.region)) : null;
+const entry = join(folder.directory, entryOf(values.region));
 
 async function refusal(): Promise<string | null> {
   if (values.development && call.isRemote)
     return "The development federation runs only locally, so leave out --remote.";
   if (split?.refusal) return split.refusal;
   if (LOCAL_COMMANDS.includes(process.env.WRANGLER_COMMAND ?? "")) return null;
-  if (values.region === undefined && positionals.length === 0)
+  if (values.region === undefined)
     return "Without --env this is the development federation, so name a region with --env REGION.";
-  const deployable = await readDeployable(positionals[0] ?? folder.federation);
+  const deployable = await readDeployable(folder.federation);
   const upload = {
-    call: { ...call, region: values.region ?? call.region },
+    call: { ...call, region: values.region },
     folder,
     env: process.env,
     stateDir: DEFAULT_STATE_DIR,
     warn: console.error,
   };
   const reason = await uploadRefusal(deployable, upload);
-  if (reason === null && !values.development) await guardFile(deployable, upload, split === null);
+  if (reason === null) await guardFile(deployable, upload);
   return reason;
 }
 
-async function entryText(file: string): Promise<string> {
-  const source = JSON.stringify(relative(dirname(file), values.development ? DEVELOPMENT_ENTRY : WORKER_ENTRY));
-  const calls = values.development && outgoingCallsOf(process.env.MPREG_OUTGOING_CALLS, "loopback");
-  const allowed =
-    calls && calls !== "loopback" ? `import { allowCalls } from ${source};\nallowCalls("${calls}");\n` : "";
+async function developmentEntry(file: string): Promise<string> {
+  const source = JSON.stringify(relative(dirname(file), DEVELOPMENT_ENTRY));
+  const calls = outgoingCallsOf(process.env.MPREG_OUTGOING_CALLS, "loopback");
+  const allowed = calls !== "loopback" ? `import { allowCalls } from ${source};\nallowCalls("${calls}");\n` : "";
   const exported = `${allowed}export * from ${source};\nexport { default } from ${source};\n`;
-  const federation = values.development ? (await lastWritten(folder))?.federation : undefined;
+  const federation = (await lastWritten(folder))?.federation;
   const region = federation?.regions.find(({ id }) => scriptOf(id) === developmentScript(folder));
   if (!federation || !region) return exported;
   const model = {
@@ -81,23 +82,23 @@ async function entryText(file: string): Promise<string> {
 /** wrangler runs this command in its own working directory, so it may be about to read a module in another folder. */
 function wranglerReadsEntry(): boolean {
   const isHere = resolve(call.config ?? folder.config) === folder.config || folder.directory === DIST;
-  return entry !== null && args.length > 0 && isHere && !call.hasOwnEntry && !split?.refusal;
+  return args.length > 0 && isHere && !call.hasOwnEntry && !split?.refusal;
 }
 
 const reason = await refusal();
 if (reason === null) {
   await buildConsole();
-  if (entry !== null && split) {
+  if (split) {
     const isLocal = process.env.WRANGLER_COMMAND === "dev";
     const calls = isLocal ? outgoingCallsOf(process.env.MPREG_OUTGOING_CALLS, "loopback") : undefined;
     await writeScript(dirname(entry), await regionScript(await readText(folder.federation), calls));
-  } else if (entry !== null) {
+  } else {
     await mkdir(dirname(entry), { recursive: true });
-    await writeWhole(entry, await entryText(entry));
+    await writeWhole(entry, await developmentEntry(entry));
   }
 } else {
   console.error(`Nothing was uploaded. ${reason}`);
-  if (entry !== null) await rm(entry, { force: true });
+  await rm(entry, { force: true });
   // A `wrangler dev` beside this call may write the module again, and it must never replace a region of the same name.
   const isAtRisk = values.development && !call.isDryRun && developmentScript(folder)?.startsWith(scriptOf(""));
   if (isAtRisk || !wranglerReadsEntry()) process.exitCode = 1;

@@ -1,5 +1,6 @@
 /** Names the new defaults that an update brings to one federation, because its callers may have relied on the old ones. */
 import type { Federation } from "../../hub-core/base/config/index.ts";
+import { isBefore } from "../base/older-release.ts";
 import { type Deployed, hasUnusedSide } from "./changed-deployment.ts";
 
 type Running = Pick<
@@ -88,8 +89,7 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
 
 export function changedDefaults({ settings }: Federation, running: Running): string[] {
   const { versions = [] } = running;
-  const isNew = (since: string): boolean =>
-    versions.some((each) => each.localeCompare(since, "en", { numeric: true }) < 0);
+  const isNew = (since: string): boolean => versions.some((version) => isBefore(version, since));
   return CHANGED_DEFAULTS.filter(({ since, affects }) => isNew(since) && affects(settings, running)).map(
     ({ since, change }) => `from ${since} on, ${change}`,
   );

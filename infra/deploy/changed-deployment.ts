@@ -23,7 +23,7 @@ export interface Deployed {
   readonly previous: Federation | null;
   /** The hubs that the running federation lists. Null if no region answered. */
   readonly listed: readonly DeployedHub[] | null;
-  /** The jurisdiction that each running region reports, or `none`. Edges of 0.3.0 report nothing. */
+  /** The jurisdiction that each running region reports, or `none`. Null if its edge has not answered. */
   readonly jurisdictions?: ReadonlyMap<string, string | null>;
   /** The regions whose edge has answered, even if only to demand a token. */
   readonly answering?: readonly string[];
@@ -71,8 +71,8 @@ function predecessorOf({ name, regions }: Federation, recorded: readonly Federat
 }
 
 /**
- * Returns the losses of a federation that is about to replace the one in the wrangler file. 0.3.0 recorded no upload
- * by wrangler, so the replaced file may be the only trace of what runs. In that case it becomes the record.
+ * Returns the losses of a federation that is about to replace the one in the wrangler file. After an upload from
+ * another machine, the replaced file is the only trace of what runs. In that case it becomes the record.
  */
 export async function lossesOfRewrite(
   next: Federation,
@@ -102,7 +102,7 @@ export async function deployedNow(
     ...(url && !undeployed.includes(id) && (await reportAt(url, token))),
   }));
   // A region that was taken out of the file is asked last, because it may not know that it was removed.
-  // The record can have placeholders, because dry runs of earlier versions wrote it too.
+  // No token may go to a placeholder address, which an old record can have.
   const listed = (await ask(federation.regions)) ?? (recorded && (await ask(withoutPlaceholders(recorded).regions)));
   const hubs = recorded?.hubs.filter(({ region }) => !undeployed.includes(region)) ?? [];
   const reports = await Promise.all(reported);

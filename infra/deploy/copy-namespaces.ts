@@ -95,7 +95,7 @@ export async function chooseCopy(account: Account, owner: CopyOwner, declaredId?
 
   const without = `${script} will store no copy of the catalog, so its new isolates cannot route while all hubs are down`;
   if (!kvCanStoreIn(jurisdiction)) return { action: "omit", warning: `${without}. KV does not offer ${jurisdiction}` };
-  // The guides of 0.4.0 asked for this permission only with sites, and such tokens must still deploy.
+  // A region works without the namespace, so a token without this permission still deploys.
   if (!(await mayCreate(account, `${account.path}/storage/kv/namespaces`)))
     return { action: "omit", warning: `${without}. Give the token ${PERMISSIONS.storage} before the next upload` };
   return { action: jurisdiction === null && !isStale && !deployed ? "keep" : "create", warning: null };

@@ -1,7 +1,6 @@
 /** Carries the user's edits of wrangler.toml into a newly generated one, with a three-way merge. */
 import { isDeepStrictEqual } from "node:util";
 import { parse, stringify, type TomlTable, type TomlValue } from "smol-toml";
-import { isPlaceholder } from "../../hub-core/base/config/index.ts";
 import { withoutGuard } from "./account-guard.ts";
 
 /** The user's wrangler.toml, and the generated version that it was based on. */
@@ -10,10 +9,7 @@ export interface EditedConfig {
   readonly base: TomlTable;
 }
 
-/**
- * Keys that are always regenerated, because the code depends on them and an old value may come from an earlier version
- * of MPREG.
- */
+/** Keys that are always regenerated, because the code depends on them and an update of MPREG may change them. */
 const MANAGED =
   /^(env\.[^.]+\.)?(name|main|build|compatibility_date|alias|assets|rules|migrations|durable_objects|vars\.MPREG_(REGION|BUILD))$|^workers_dev$/;
 
@@ -22,14 +18,12 @@ const COPY = "mpreg-copy-";
 const COPY_TO_MARK = new RegExp(`^${COPY}(\\S+) = (.+)$`, "gm");
 /** The comment repeats the value, so a copy that the user has changed no longer matches. */
 const UNCHANGED_COPY = /^[ \t]*\S+ *= *(\S.*?) +# copied: \1 *$/gm;
-/** 0.3.0 required this secret while the regions had no addresses. It must not be kept as a setting of the user's. */
-const OLD_GUARD = /,\s*"ADD_ADDRESSES_FIRST"/g;
 
 type Value = TomlValue | undefined;
 
 /** Omits the settings that `withOwnSettings` copied into regions, so that they follow later changes at the top level. */
 export function parseEdited(toml: string): TomlTable {
-  return withoutGuard(parse(toml.replace(UNCHANGED_COPY, "").replace(OLD_GUARD, "")), toml);
+  return withoutGuard(parse(toml.replace(UNCHANGED_COPY, "")), toml);
 }
 
 export function withOwnSettings(generated: string, own: EditedConfig | null): string {
@@ -95,8 +89,6 @@ function union(own: Value, needed: Value): TomlValue[] {
 
 function merged(base: Value, edited: Value, fresh: Value, path: readonly string[]): Value {
   if (edited === undefined || isDeepStrictEqual(base, edited) || MANAGED.test(path.join("."))) return fresh;
-  // 0.4.0 generated this value, so it is not a setting of the user's.
-  if (path.at(-1) === "MPREG_TUNNEL_URL" && typeof edited === "string" && isPlaceholder(edited)) return fresh;
   if (base === undefined && fresh === undefined) return edited;
   if (Array.isArray(edited)) return mergedList(listOf(base), edited, listOf(fresh));
   if (isTable(edited) && isTable(fresh)) {

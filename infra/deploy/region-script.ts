@@ -21,7 +21,7 @@ export async function regionScript(federation: string, outgoingCalls?: OutgoingC
   };
 }
 
-/** wrangler uploads every module in the folder, so those of earlier builds are removed. */
+/** wrangler uploads every module in the folder, so those that this build lacks are removed. */
 export async function writeScript(
   directory: string,
   { [MAIN_MODULE]: main = "", ...others }: ScriptFiles,

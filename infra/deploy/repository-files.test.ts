@@ -49,10 +49,20 @@ test.each([
   },
 );
 
-test("a file of 0.3.0 keeps its name and the user's settings, but not the secret that stopped uploads", async () => {
+test.each([
+  ["0.4.0", " --split"],
+  ["0.3.0", / --split| --no-install/g],
+])("a file of %s is refused, and stays as it is", async (_, absent) => {
   await write();
-  const old = (await read("wrangler.toml")).replaceAll('"JWT_SECRET_KEY"]', '"JWT_SECRET_KEY", "ADD_ADDRESSES_FIRST"]');
-  await writeFile(join(directory, "wrangler.toml"), `logpush = true\n${old}`);
+  const old = (await read("wrangler.toml")).replaceAll(absent, "");
+  await writeFile(join(directory, "wrangler.toml"), old);
+  await expect(write()).rejects.toThrow("Update through 0.6.0");
+  expect(await read("wrangler.toml")).toBe(old);
+});
+
+test("a file keeps its name and the user's settings when a Worker joins its folder", async () => {
+  await write();
+  await writeFile(join(directory, "wrangler.toml"), `logpush = true\n${await read("wrangler.toml")}`);
   await writeFile(join(directory, "wrangler.jsonc"), "{}");
   expect(await write()).toContain("wrangler.toml");
   expect(parse(await read("wrangler.toml"))).toMatchObject({

@@ -12,7 +12,7 @@ import { InvalidTopology } from "../local/topology.ts";
 import { isGuarded, withGuard } from "./account-guard.ts";
 import { type Deployable, readDeployable } from "./deployable.ts";
 import { type EditedConfig, parseEdited, withOwnSettings } from "./own-settings.ts";
-import { isWrittenByMpreg, renderWranglerToml, sourceNote } from "./wrangler-toml.ts";
+import { isOutdated, isWrittenByMpreg, OUTDATED_FILE, renderWranglerToml, sourceNote } from "./wrangler-toml.ts";
 
 /** All paths are absolute. */
 export interface WranglerFolder {
@@ -139,7 +139,7 @@ export async function writeRepositoryFiles(
   const { config, directory } = folder;
   if (existsSync(config) && !isGenerated(config))
     throw new UnusablePath(`${config} was not written by mpreg: rename it, or run this command in another folder`);
-  // The command of a linked clone of 0.3.0 kept the user's settings in the clone.
+  // A folder's first file takes over the clone's settings, which have applied to it until now. See `settingsFolder`.
   const inherited = IS_BUILT || isGenerated(config) ? null : await readEditedConfig(deployable, wranglerFolder(ROOT));
   const own =
     inherited?.federation === deployable.federation.name ? inherited : await readEditedConfig(deployable, folder);
@@ -222,10 +222,12 @@ export async function readEditedConfig(
 ): Promise<(EditedConfig & { readonly federation: string; readonly file: string }) | null> {
   if (!isGenerated(folder.config)) return null;
   const file = basename(folder.config);
+  const text = await readText(folder.config);
+  if (isOutdated(text)) throw new UnusablePath(`${folder.config}: ${OUTDATED_FILE}`);
   const previous = (await lastWritten(folder)) ?? current;
   try {
     const base = parse(repositoryFiles(previous, folder)[file] ?? "");
-    return { edited: parseEdited(await readText(folder.config)), base, federation: previous.federation.name, file };
+    return { edited: parseEdited(text), base, federation: previous.federation.name, file };
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     throw new UnusablePath(`${folder.config}:${error.line}: correct or delete this file. ${error.message}`);

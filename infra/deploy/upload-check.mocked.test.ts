@@ -8,15 +8,17 @@ import { wranglerFolder, writeRepositoryFiles } from "./repository-files.ts";
 import { guardFile, uploadRefusal } from "./upload-check.ts";
 import { wranglerCall } from "./wrangler-call.ts";
 
-/** Whether the account has the regions' scripts, and the jurisdiction that their edges report. */
-const account = vi.hoisted(() => ({ isDeployed: true, jurisdiction: "" }));
+/** Whether the account has the regions' scripts, and the jurisdiction and version that their edges report. */
+const account = vi.hoisted(() => ({ isDeployed: true, jurisdiction: "", version: "" }));
 
 vi.mock("./wrangler.ts", () => ({
   secretsThere: async () => (account.isDeployed ? [] : null),
   wranglerLogin: async (_hidden: unknown, profile = "default") => ({ token: profile }),
 }));
 vi.stubGlobal("fetch", async () =>
-  Response.json({}, { headers: account.jurisdiction ? { "x-mpreg-jurisdiction": account.jurisdiction } : {} }),
+  Response.json(account.version ? { version: account.version } : {}, {
+    headers: account.jurisdiction ? { "x-mpreg-jurisdiction": account.jurisdiction } : {},
+  }),
 );
 
 const SHIPPED = await readFile(join(import.meta.dirname, "../topologies/three-regions.yaml"), "utf8");
@@ -32,7 +34,7 @@ const record = (): string => join(directory, "deploy/first/uploaded-keys.json");
 
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), "mpreg secrets "));
-  Object.assign(account, { isDeployed: true, jurisdiction: "" });
+  Object.assign(account, { isDeployed: true, jurisdiction: "", version: "" });
   await writeRepositoryFiles(federation, wranglerFolder(directory));
 });
 afterEach(() => rm(directory, { recursive: true }));
@@ -170,7 +172,16 @@ test("without a record, the running edge reveals a new jurisdiction", async () =
   expect(await check(EU, IN_EU)).toContain("from none to eu");
 });
 
-test("after an upload by 0.3.0, the replaced file reveals a new jurisdiction", async () => {
+test("a region is not uploaded while the federation runs a release before 0.6.0", async () => {
+  account.version = "0.5.0";
+  expect(await check(EU, federation, { MPREG_CONFIRM: "0", MPREG_LEAVE_BEHIND: "1" })).toContain(
+    "Update through 0.6.0",
+  );
+  account.version = "0.6.0";
+  expect(await check(EU)).toBeNull();
+});
+
+test("after an upload from another machine, the replaced file reveals a new jurisdiction", async () => {
   for (const replaced of [federation, IN_EU])
     expect(await lossesOfRewrite(IN_EU.federation, replaced, directory)).toHaveLength(1);
   expect(await check(EU, IN_EU)).toContain("from none to eu");
@@ -187,7 +198,7 @@ test.each([
   expect(wranglerCall(["deploy", ...args], {})).toMatchObject({ hasOwnEntry });
 });
 
-test("an upload guards the file with the account of its --profile, and only warns of a file of 0.4.0", async () => {
+test("an upload guards the file with the account of its --profile", async () => {
   for (const name of ["API_TOKEN", "ACCOUNT_ID"]) vi.stubEnv(`CLOUDFLARE_${name}`, undefined);
   const accounts = vi.spyOn(globalThis, "fetch").mockImplementation(async (_url, init) => {
     const id = new Headers(init?.headers).get("authorization")?.replace("Bearer", "account of");
@@ -202,8 +213,6 @@ test("an upload guards the file with the account of its --profile, and only warn
   await writeRepositoryFiles(federation, folder);
   const call = wranglerCall(["deploy", "--env", "us-east", "--profile", "work"], {});
   const upload = { call, env: {}, folder, stateDir: directory, warn: vi.fn() };
-  await guardFile(federation, upload, true);
-  expect(upload.warn.mock.calls).toEqual([[expect.stringContaining("mpreg plan --write")]]);
   expect(await readFile(folder.config, "utf8")).not.toContain("account_id");
   await guardFile(federation, upload);
   expect(await readFile(folder.config, "utf8")).toContain('account_id = "account of work"');

@@ -6,6 +6,7 @@ import { scriptOf } from "../../hub-core/base/config/index.ts";
 import type { Environment } from "../../hub-core/base/config/variables.ts";
 import { acceptsLosses } from "../../lib/losses.ts";
 import { SECRETS_FILE } from "../base/layout.ts";
+import { olderReleaseRefusal } from "../base/older-release.ts";
 import { readText, writeJson, writeWhole } from "../base/runtime/files.ts";
 import { exposureWarnings } from "../base/wrangler/published-secrets.ts";
 import { withGuard } from "./account-guard.ts";
@@ -71,14 +72,12 @@ export async function uploadRefusal(deployable: Deployable, upload: Upload): Pro
 
 /**
  * Guards the wrangler file before the region exists. wrangler has read the file by now, so the upload is not affected.
- * A file of 0.4.0 stays as it is, because that version would take the guard for the user's account.
  */
-export async function guardFile(deployable: Deployable, { call, folder, warn }: Upload, isOld = false): Promise<void> {
+export async function guardFile(deployable: Deployable, { call, folder, warn }: Upload): Promise<void> {
   const script = unguardedScript(folder);
   const name = basename(folder.config);
   if (script === undefined || call.isDryRun || basename(call.config ?? name) !== name) return;
   const risk = `warning: wrangler delete and wrangler secret act on ${script} if they lack --env. To prevent that,`;
-  if (isOld) return warn(`${risk} run npx --no-install mpreg plan --write before the next upload`);
   const text = (await readText(folder.config)).replaceAll("\r\n", "\n");
   // With a flag that selects the account, only wrangler knows which one it is.
   const account =
@@ -101,6 +100,8 @@ async function dataRefusal(deployable: Deployable, upload: Upload): Promise<stri
   }
   const undeployed = await undeployedRegions(deployable, upload);
   const deployed = await deployedNow(federation, { previous, undeployed, token: healthToken(deployable, env) });
+  const tooOld = olderReleaseRefusal(deployed.versions ?? []);
+  if (tooOld !== null) return tooOld;
   const losses = [...(await renamedScript(deployable, upload)), ...lossesOf(federation, deployed)];
   const leavesBehind = /^(1|true|yes)$/i.test(env.MPREG_LEAVE_BEHIND ?? "");
   if (losses.length > 0 && !leavesBehind)

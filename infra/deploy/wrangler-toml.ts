@@ -42,10 +42,21 @@ interface ByHand {
 
 const WRITTEN_BY = "Written by `npx --no-install mpreg plan --write`";
 
-/** True if the file has mpreg's marker comment. Earlier versions wrote that comment without `--no-install`. */
+/**
+ * True if the file has mpreg's marker comment. That of an outdated file may lack `--no-install`, and such a file must not
+ * be taken for the configuration of the user's Worker.
+ */
 export function isWrittenByMpreg(toml: string): boolean {
   return toml.includes(WRITTEN_BY) || toml.includes(WRITTEN_BY.replace(" --no-install", ""));
 }
+
+/** Releases before 0.5.0 generated other values, which would be taken for the user's own settings. */
+export function isOutdated(generated: string): boolean {
+  return !generated.includes(" --split");
+}
+
+export const OUTDATED_FILE =
+  "The wrangler file was written by a release before 0.5.0. Update through 0.6.0: install that release, run npx --no-install mpreg plan FILE --write, and then install this one again.";
 
 /** The part of the marker comment that names the federation file. */
 export function sourceNote(file: string): string {

@@ -143,6 +143,16 @@ test.each([
   },
 );
 
+test.each([
+  ["deploy", (platform: PlatformState) => deploy(platform, KEYS, "--yes")],
+  ["rolling-update", update],
+])("%s uploads nothing while the regions run a release before 0.6.0", async (_, command) => {
+  const { code, told } = await command({ regions: ALL_OLD, version: "0.5.0" });
+  expect(code).toBe(1);
+  expect(told).toMatch(/nothing was changed\. The federation runs 0\.5\.0, .* Update through 0\.6\.0/);
+  expect(told).not.toContain("small: ");
+});
+
 test("a rolling update deploys region after region, drained meanwhile, the one with the global hub last", async () => {
   const { code, told, calls } = await update({ regions: ALL_OLD });
   expect(told).toMatch(/3 regions run build \w{12}/);

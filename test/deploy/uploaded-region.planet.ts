@@ -133,15 +133,11 @@ test("a module of an earlier build is not uploaded", async () => {
   expect(await readdir(modules)).not.toContain("edge-outdated.js");
 });
 
-const asReleased = (): string =>
-  written
-    .replace(/^(no_bundle = true|minify = false)\n/gm, "")
-    .replace(/\[\[rules\]\]\ntype = "ESModule"\n.*\n.*\n/, "")
-    .replaceAll(" --split", "")
-    .replace(', "new_module_registry"', "");
+test("a wrangler file of 0.4.0 uploads nothing", async () => {
+  await expect(upload(written.replaceAll(" --split", ""))).rejects.toThrow("Update through 0.6.0");
+});
 
 test.each([
-  ["a wrangler file of 0.4.0", asReleased, []],
   ["an own entry with --bundle", () => written, ["own.ts", "--bundle", "--minify"]],
   [
     "an own entry with no_bundle = false",

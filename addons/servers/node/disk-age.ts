@@ -47,7 +47,7 @@ export async function diskSince(
   const { ctimeMs } = await stat(folder);
   const disk = `${boot.id} ${ctimeMs}`;
   const last = await readDisposableJson<Partial<LastStart>>(file);
-  // Version 0.2.0 wrote no such file, and an update is no reason to wait.
+  // A new disk has no such file. Neither has the data of 0.2.0, and an update is no reason to wait.
   const mayBeCopy = last !== null && last.disk !== disk;
   const database = databaseOf(storage, hub);
   const writtenAt = mayBeCopy ? await lastWrite(database) : 0;

@@ -9,14 +9,16 @@ import { ownToken, type Role, type Signing } from "../../../infra/base/runtime/t
 import { hubApi } from "./hub-api.ts";
 import { nodeOf } from "./neighbours.ts";
 
-interface NodeAccess {
+export interface NodeAccess {
   /** The node's plain HTTP address. */
   readonly url: string;
   /** False if the key came from the file or environment. Such a key is not stored. */
   readonly usesStoredKey: boolean;
   readonly security: Signing["security"];
-  /** Unix time in milliseconds. Earlier versions did not record it. */
-  readonly startedAt?: number;
+  /** Unix time in milliseconds. */
+  readonly startedAt: number;
+  /** The release that has started the node. Those before 0.7.0 did not record it. */
+  readonly version?: string;
 }
 
 interface LocalNode extends Pick<NodeAccess, "url" | "security" | "startedAt"> {
@@ -102,6 +104,6 @@ export function byPreference(a: Candidate, b: Candidate): number {
     Number(b.isLinked) - Number(a.isLinked) ||
     Number(b.isServing) - Number(a.isServing) ||
     Number(b.isGlobal) - Number(a.isGlobal) ||
-    (a.startedAt ?? 0) - (b.startedAt ?? 0)
+    a.startedAt - b.startedAt
   );
 }

@@ -23,6 +23,7 @@ import { CLOCK_SET_BACK } from "../../../infra/base/runtime/workerd-process.ts";
 import { hideStateDirectory } from "../../../infra/base/wrangler/secret-files.ts";
 import { buildConsole, CONSOLE_FILES } from "../../../infra/build/console/build.ts";
 import { feedToken } from "../../../lib/http/feed-token.ts";
+import { SOFTWARE_VERSION } from "../../../lib/version.ts";
 import { pause } from "../../../lib/waits.ts";
 import { type Caddy, caddyHome } from "./caddy/caddy.ts";
 import { SOCKETS } from "./caddy/config.ts";
@@ -43,11 +44,12 @@ import { Introducer } from "./introduction.ts";
 import { adviseUntilJoined } from "./join-advice.ts";
 import { bindAddress, serveMetrics } from "./metrics-port.ts";
 import { announce, neighbours, nodeOf, withdraw } from "./neighbours.ts";
-import { announcements, homeOf, recordAccess } from "./node-access.ts";
+import { announcements, homeOf, readAccess, recordAccess } from "./node-access.ts";
 import type { NodeLog } from "./node-log.ts";
 import { NodeMesh } from "./node-mesh.ts";
 import { givenKey, nodeSecrets, previousUserKeys } from "./node-secrets.ts";
 import { type HubRun, openCaddy, openGateway, openSites } from "./node-sites.ts";
+import { refuseOlderSeeds } from "./older-seeds.ts";
 import {
   CannotStart,
   FINISHES_WITHIN_MS,
@@ -246,6 +248,16 @@ async function prepare({ node, file, stateDir, leavesBehind, log }: NodeOptions)
     : undefined;
   if (mesh) run.authorities = mesh.certificates(run.authorities).authorities;
   const keys = mesh ?? given;
+  const expiresInMs = Math.min(TOKEN_MS, settings.security.tokenExpiryMs);
+  const tokenFor = (role: Role): Promise<string> =>
+    issueToken(keys.userKey, settings.security, { role, subject: "start-node", expiresInMs });
+  const children = (await neighbours(announcements(stateDir), hub.hubId)).filter(({ parent }) => parent === hub.hubId);
+  const seedUrls = [...node.seeds.map(({ url }) => url), ...children.map(({ address }) => address)];
+  await refuseOlderSeeds(
+    await readAccess(stateDir, hub.hubId),
+    seedUrls,
+    hubApi(tokenFor, run.authorities, node.mesh !== null),
+  );
   const secrets = (): Record<string, string> => workerSecrets(keys, mesh?.previousUserKeys ?? previous);
   const gate = new Gate({ output: (line) => log.fromRuntime(line), log: (line) => log.about("runtime")("warn", line) });
   const surroundings = { node, file, home, gate, keys, mesh, run, log };
@@ -258,11 +270,6 @@ async function prepare({ node, file, stateDir, leavesBehind, log }: NodeOptions)
   ]);
   const caddy = await openCaddy(surroundings, sites);
   const build = { ...platform, bundle: relative(home, bundle.file), assets: CONSOLE_FILES };
-  const expiresInMs = Math.min(TOKEN_MS, settings.security.tokenExpiryMs);
-  const tokenFor = (role: Role): Promise<string> =>
-    issueToken(keys.userKey, settings.security, { role, subject: "start-node", expiresInMs });
-  const children = (await neighbours(announcements(stateDir), hub.hubId)).filter(({ parent }) => parent === hub.hubId);
-  const seedUrls = [...node.seeds.map(({ url }) => url), ...children.map(({ address }) => address)];
   return {
     node,
     home,
@@ -361,7 +368,13 @@ async function startDiscovery(
   await status().catch((error: Error) => log("warn", error.message));
   const usesStoredKey = givenKey(settings, process.env) === "";
   const { security } = withoutKeys(settings);
-  await recordAccess(stateDir, hub.hubId, { url, usesStoredKey, security, startedAt: performance.timeOrigin });
+  await recordAccess(stateDir, hub.hubId, {
+    url,
+    usesStoredKey,
+    security,
+    startedAt: performance.timeOrigin,
+    version: SOFTWARE_VERSION,
+  });
   await announce(directory, hub);
   const introducer = new Introducer({ hub, url, directory, seeds, api, log });
   const findings = (): string[] => introducer.findings;

@@ -13,13 +13,11 @@ export interface Access {
   readonly token: () => string | Promise<string>;
 }
 
-type Optional<T, Key extends keyof T> = Omit<T, Key> & Partial<Pick<T, Key>>;
-
-/** Response of `POST /admin/drain`. Older builds omit the optional fields. */
-export type Drain = Optional<answers.Drain, "groups" | "handed_over">;
+/** Response of `POST /admin/drain`. */
+export type Drain = answers.Drain;
 
 /** Response of `POST /admin/shutdown`. */
-export type Departure = Optional<answers.Merged<answers.Departure>, "requests" | "groups">;
+export type Departure = answers.Merged<answers.Departure>;
 
 export interface Following<T> {
   readonly withinMs: number;
@@ -104,7 +102,7 @@ export function departed(access: Access, hub: string, { once, ...following }: Le
   const { withinMs, keepsDrain = false, keepsQuorum = false, keepsVote = false } = following;
   const verb = `shutdown?keep_drain=${keepsDrain}&keep_quorum=${keepsQuorum}${keepsVote ? "&keep_vote=true" : ""}`;
   const ask = (): Promise<Departure> => post(access, hub, verb, { timeout_ms: withinMs });
-  const isDone = ({ state, groups = [] }: Departure): boolean =>
+  const isDone = ({ state, groups }: Departure): boolean =>
     state === "left" || (once === true && (groups.length === 0 || !keepsQuorum));
   return follow(ask, isDone, { ...following, withinMs: withinMs + CALL_TIMEOUT_MS });
 }
@@ -120,15 +118,11 @@ export async function regionDeparted(
   return answers;
 }
 
-export function hasHandedOver({ handed_over, clusters, coordinates }: Drain): boolean {
-  return handed_over ?? (clusters === 0 && coordinates.length === 0);
+export function hasHandedOver({ handed_over }: Drain): boolean {
+  return handed_over;
 }
 
-export function unfinishedText({
-  requests = 0,
-  clusters,
-  groups = [],
-}: Omit<Departure, "hub_id" | "state" | "told">): string {
+export function unfinishedText({ requests, clusters, groups }: Omit<Departure, "hub_id" | "state" | "told">): string {
   const count = (n: number, what: string): string[] => (n === 0 ? [] : [`${n} ${what}${n === 1 ? "" : "s"}`]);
   const parts = [
     ...count(requests, "request"),

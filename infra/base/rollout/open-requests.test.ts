@@ -8,7 +8,6 @@ type Answer = () => Response | Promise<Response>;
 
 const unheard: Answer = () => Promise.reject(new Error("nobody answers"));
 const silent: Answer = () => new Response("no hub answers", { status: 503 });
-const older: Answer = () => Response.json({ hub_id: "h0" });
 const idle: Answer = () => Response.json({ edge: { requests: 1, oldest_at: new Date().toISOString() } });
 const busy: Answer = () => Response.json({ edge: { requests: 3, oldest_at: new Date(0).toISOString() } });
 
@@ -35,8 +34,4 @@ test("an edge that never responds does not delay the stop", async () => {
 
 test("open requests count as cut off if the edge stops responding", async () => {
   expect(await asked(busy, unheard)).toEqual({ isAnswered: false, calls: 4 });
-});
-
-test("an older edge that reports no open requests is not waited for", async () => {
-  expect(await asked(older)).toEqual({ isAnswered: true, calls: 1 });
 });

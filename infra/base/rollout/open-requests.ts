@@ -15,8 +15,6 @@ const CALL_TIMEOUT_MS = 5_000;
 const POLL_MS = 100;
 /** Consecutive failed polls after which the edge counts as broken and is no longer waited for. */
 const CALLS_UNHEARD = 3;
-/** The default for older builds, which do not report open requests. */
-const NOBODY: Waiting = { requests: 0, oldest_at: null };
 
 /**
  * Waits for the requests that started before this call. `hub` can be any hub of the region. Returns false on timeout,
@@ -50,8 +48,7 @@ async function waitingAt({ url, token }: Access, hub: string): Promise<Waiting |
       signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
     });
     if (!response.ok) return null;
-    const said = (await response.json()) as Partial<HubStatus>;
-    return said.edge ?? NOBODY;
+    return ((await response.json()) as HubStatus).edge;
   } catch {
     return null;
   }

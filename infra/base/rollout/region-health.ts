@@ -78,13 +78,15 @@ export async function troubles({ url, hubs, token }: RegionAddress, wanted: Want
   return new Map(found.filter((entry): entry is readonly [string, string] => entry[1] !== null));
 }
 
-/** Each hub's build and drain state, or null for a hub that does not respond. */
+/** Each hub's build, version and drain state, or null for a hub that does not respond. */
 export async function buildsOf({ url, hubs, token }: RegionAddress): Promise<Map<string, Running | null>> {
   const found = await Promise.all(
     hubs.map(async (hub) => {
       const health = await healthOf(url, hub, token).catch(() => null);
       const running =
-        health?.node_id === hub ? { build: health.build ?? null, draining: health.draining === true } : null;
+        health?.node_id === hub
+          ? { build: health.build ?? null, version: health.version, draining: health.draining === true }
+          : null;
       return [hub, running] as const;
     }),
   );
@@ -93,6 +95,7 @@ export async function buildsOf({ url, hubs, token }: RegionAddress): Promise<Map
 
 export interface Running {
   readonly build: string | null;
+  readonly version: string | undefined;
   readonly draining: boolean;
 }
 

@@ -15,6 +15,7 @@ import { bareKey } from "../../../../hub-core/base/input/shared-key.ts";
 import type { DnsHost } from "../../../../hub-core/sites/dns/answers.ts";
 import { callOk, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
+import { refuseOlderRelease } from "../../../base/older-release.ts";
 import { counted } from "../../../base/plural.ts";
 import type { RegionAddress } from "../../../base/rollout/region-health.ts";
 import {
@@ -575,6 +576,7 @@ async function refuseLosses(
 ): Promise<void> {
   const undeployed = steps.filter(({ change }) => change === "new").map(({ id }) => id);
   const deployed = await deployedNow(federation, { ...known, undeployed });
+  refuseOlderRelease(deployed.versions);
   const losses = lossesOf(federation, deployed);
   if (losses.length > 0 && !leaveBehind) throw lossRefusal(losses, deployed);
   for (const loss of losses) progress(`left behind: ${loss}`);
