@@ -13,6 +13,14 @@ import { cloudflareRefusal } from "../../lib/http/cloudflare-refusal.ts";
 import { CommandError, EXIT, usageError } from "./errors.ts";
 import { fetchFault } from "./fetch-fault.ts";
 
+/** The flags with which a user chooses a `Target`. */
+export interface TargetChoice {
+  readonly url?: string;
+  readonly region?: string;
+  readonly token?: string;
+  readonly stateDir: string;
+}
+
 export interface Target {
   readonly url: string;
   readonly token: string | null;

@@ -30,7 +30,7 @@ import type { FederationState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
 import { loadTopology } from "../local/topology.ts";
 import { openAccount, refuseForeignRegions } from "./commands/run/deploy-account.ts";
-import { refreshWranglerFiles, topologyToDeploy } from "./commands/run/plan.ts";
+import { refreshWranglerFiles, topologyToDeploy } from "./files-to-deploy.ts";
 import { type Consent, guard } from "./guard.ts";
 import { progress } from "./output.ts";
 import { deploymentToken } from "./project-deployment.ts";

@@ -2,7 +2,7 @@
 
 import { isPlaceholder } from "../../hub-core/base/config/index.ts";
 import { signingKey } from "../../hub-core/base/input/shared-key.ts";
-import type { Target } from "../base/api.ts";
+import type { Target, TargetChoice } from "../base/api.ts";
 import { usageError } from "../base/errors.ts";
 import { inProject } from "../base/project-folder.ts";
 import { buildsOf } from "../base/rollout/region-health.ts";
@@ -10,11 +10,10 @@ import { issueToken, type Role } from "../base/runtime/tokens.ts";
 import { previousDeployment } from "../deploy/changed-deployment.ts";
 import type { Deployable } from "../deploy/deployable.ts";
 import { hubsOf } from "../deploy/plan.ts";
-import { topologyToDeploy } from "./commands/run/plan.ts";
+import { topologyToDeploy } from "./files-to-deploy.ts";
 import { progress } from "./output.ts";
 import { regionNamed } from "./parse-name.ts";
 import { FEDERATION_FILE, runsWranglerDev } from "./project.ts";
-import type { TargetOptions } from "./target.ts";
 import { signedTokenAdvice } from "./token-advice.ts";
 
 /** Null if the users' key is not in the environment. */
@@ -26,7 +25,7 @@ export async function deploymentToken({ federation, userKey }: Deployable, role:
 }
 
 /** Null if the project has no addresses yet, or if `--url` is not one of them. No other URL may get its token. */
-export async function projectTarget(options: TargetOptions, role: Role): Promise<Target | null> {
+export async function projectTarget(options: TargetChoice, role: Role): Promise<Target | null> {
   const deployable = await topologyToDeploy(inProject(FEDERATION_FILE));
   const { federation } = deployable;
   const token = options.token ?? (await deploymentToken(deployable, role));

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { type Command, Option } from "commander";
 import { localNode, nodeToken } from "../../addons/servers/node/node-access.ts";
 import { typedValue } from "../../hub-core/base/input/typed-value.ts";
-import type { Target } from "../base/api.ts";
+import type { Target, TargetChoice } from "../base/api.ts";
 import { CommandError, usageError } from "../base/errors.ts";
 import { INSTALLED_FILE } from "../base/layout.ts";
 import { quoted } from "../base/quoted.ts";
@@ -26,11 +26,7 @@ import { mpregLine } from "./shell.ts";
 import { foreignUrlAdvice, givenTokenAdvice } from "./token-advice.ts";
 import { edgeUrl } from "./web-address.ts";
 
-export interface TargetOptions {
-  readonly url?: string;
-  readonly region?: string;
-  readonly token?: string;
-  readonly stateDir: string;
+export interface TargetOptions extends TargetChoice {
   readonly json?: boolean;
 }
 
@@ -118,10 +114,7 @@ async function findTarget(options: TargetOptions, role: Role): Promise<Target> {
   const { url, token: given = null } = options;
   if (url === WRANGLER_DEV) return (await import("./wrangler-dev.ts")).developmentTarget();
   if (await addressesServers(options)) {
-    const server = await (await import("../../addons/servers/commands/project-servers.ts")).serversTarget(
-      options,
-      role,
-    );
+    const server = await (await import("../../addons/servers/cli/project-servers.ts")).serversTarget(options, role);
     if (server) return server;
   }
   if (url !== undefined)

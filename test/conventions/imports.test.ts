@@ -1,4 +1,4 @@
-import { matchesGlob } from "node:path";
+import { dirname, matchesGlob } from "node:path";
 import { describe, expect, test } from "vitest";
 import { isTest, type SourceFile, sourceFile, sourceFiles } from "./source-files.ts";
 
@@ -11,6 +11,7 @@ const ADDON_PLACES: readonly (readonly [RegExp, string])[] = [
   [/^addons\/(\w+)\/agent\//, "infra/agent/$1/"],
   [/^addons\/kubernetes\//, "infra/agent/kubernetes/"],
   [/^addons\/\w+\/commands\//, "infra/cli/commands/"],
+  [/^addons\/servers\/cli\//, "infra/cli/"],
   [/^addons\/servers\/mesh\//, "infra/base/mesh/"],
   [/^addons\/servers\/node\//, "infra/node/"],
   [/^addons\/servers\/deploy\//, "infra/deploy/servers/"],
@@ -439,5 +440,39 @@ describe("sibling folders import in one direction", () => {
     );
     expect(cyclicImports(sample)).toHaveLength(3);
     expect(cyclicImports(sample.slice(1))).toEqual([]);
+  });
+});
+
+/**
+ * Returns the imports that close a circle of files through several folders. `cyclicImports` cannot find these if one
+ * folder contains the others.
+ */
+function circlesAcrossFolders(files: readonly SourceFile[]): string[] {
+  const importsOf = new Map(files.filter(({ path }) => !isTest(path)).map(({ path, imports }) => [path, imports]));
+  const leadsTo = (from: string, to: string): boolean => {
+    const reached = new Set([from]);
+    for (const path of reached) for (const next of importsOf.get(path) ?? []) reached.add(next);
+    return reached.has(to);
+  };
+  return [...importsOf].flatMap(([path, imports]) =>
+    imports
+      .filter((target) => dirname(target) !== dirname(path) && leadsTo(target, path))
+      .map((target) => `${path} → ${target}`),
+  );
+}
+
+describe("no circle of files in infra leads through several folders", () => {
+  test("holds in the project", () => {
+    expect(circlesAcrossFolders(["infra", "addons/servers"].flatMap(sourceFiles))).toEqual([]);
+  });
+
+  test("rejects a file that imports a command which imports it, also lazily or only for a type", () => {
+    const sample = [
+      sourceFile("infra/cli/a.ts", 'await import("./b.ts");'),
+      sourceFile("infra/cli/b.ts", 'import { c } from "./commands/c.ts";'),
+      sourceFile("infra/cli/commands/c.ts", 'import type { A } from "../a.ts";'),
+    ];
+    expect(circlesAcrossFolders(sample)).toHaveLength(2);
+    expect(circlesAcrossFolders(sample.slice(1))).toEqual([]);
   });
 });

@@ -7,10 +7,10 @@ import { readText } from "../../../infra/base/runtime/files.ts";
 import { decidedStates } from "../../../infra/cli/commands/catalog/regions.ts";
 import { hideAndReport } from "../../../infra/cli/hide-secrets.ts";
 import { progress } from "../../../infra/cli/output.ts";
+import { targetAmong } from "../cli/project-servers.ts";
 import { PORTS, type Roster, type Server } from "../deploy/join-file.ts";
 import { rosterOf, writeRoster } from "../deploy/roster.ts";
 import { missedOrder } from "../mesh/key-orders.ts";
-import { targetAmong } from "./project-servers.ts";
 
 /** The orders that the nodes keep show the last change of the secret, and which keys belong to replaced machines. */
 async function keptOrders({ servers }: Roster): Promise<{ secret: string | undefined; replaced: Server[] }> {

@@ -8,16 +8,16 @@ import { passBallot } from "../../../infra/cli/ballot.ts";
 import { decidedStates, PREFIX } from "../../../infra/cli/commands/catalog/regions.ts";
 import { guardChange } from "../../../infra/cli/commands/preview.ts";
 import { SITES_FILE } from "../../../infra/cli/project.ts";
+import { targetAmong } from "../cli/project-servers.ts";
 import type { Roster } from "../deploy/join-file.ts";
 import { readRoster, writeRoster } from "../deploy/roster.ts";
 import { firstSitesText } from "../deploy/sites-text.ts";
 import { withTypedServers } from "./parse-server.ts";
-import { targetAmong } from "./project-servers.ts";
 import { rotateKeyCommand } from "./rotate-key.ts";
 import { serversCommand } from "./servers.ts";
 
 vi.mock("../mesh/key-orders.ts", () => ({ missedOrder: async () => null }));
-vi.mock("./project-servers.ts", () => ({ targetAmong: vi.fn(async () => ({})) }));
+vi.mock("../cli/project-servers.ts", () => ({ targetAmong: vi.fn(async () => ({})) }));
 vi.mock("../../../infra/cli/commands/sites/apply.ts", () => ({
   declarationIn: async (_file: string, text = "{}") => parse(text),
   applyDeclaration: async () => ({ changed: false }),

@@ -21,6 +21,7 @@ import { jsonOption } from "../../../infra/cli/target.ts";
 import { label } from "../../../infra/deploy/first-files.ts";
 import { DEFAULT_STATE_DIR } from "../../../infra/local/federation-state.ts";
 import { unknownEffect } from "../../../lib/losses.ts";
+import { targetAmong } from "../cli/project-servers.ts";
 import { apiUrlOf, joinFileOf, PORTS, type Roster, type Server } from "../deploy/join-file.ts";
 import { acceptsWrites, closedPortText, hasClosedMesh, type Probe, probe, trustServers } from "../deploy/reach.ts";
 import { readRoster, survivalOf, writeRoster } from "../deploy/roster.ts";
@@ -28,7 +29,6 @@ import { clustersOn, withAddress, withoutServer, withServer } from "../deploy/si
 import { authorityOf } from "../mesh/authority.ts";
 import { joinSteps, wroteLine } from "./init-servers.ts";
 import { applicationPort, freeAddress, withTypedServers } from "./parse-server.ts";
-import { targetAmong } from "./project-servers.ts";
 import {
   missingServersText,
   rebuildRoster,

@@ -6,11 +6,11 @@ import { UnsecuredJWT } from "jose";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { callOk } from "../../base/api.ts";
 import { CommandError } from "../../base/errors.ts";
+import { topologyToDeploy } from "../files-to-deploy.ts";
 import { withAdvice } from "../problem-advice.ts";
 import { programFor } from "../program.ts";
 import { testEdge } from "./edge.test-helper.ts";
 import { runGuarded } from "./guarded.test-helper.ts";
-import { topologyToDeploy } from "./run/plan.ts";
 
 const edge = testEdge();
 const REGISTER = "register --id a --namespace shop --place Nairobi --service";

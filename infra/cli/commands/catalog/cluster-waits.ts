@@ -33,7 +33,7 @@ export async function drainAndWait(
   const need = needFor(id, await sites());
   if (need) throw new CommandError(`${need}. Nothing was changed. Without --wait, it is drained in any case`);
   if (target.servers)
-    await (await import("../../../../addons/servers/commands/project-servers.ts")).refuseClosedMesh(cluster.region);
+    await (await import("../../../../addons/servers/cli/project-servers.ts")).refuseClosedMesh(cluster.region);
   const acceptsOutage = (await mayDrain?.()) ?? false;
   const drained = await callOk(target, ({ api }) => api.clusters[":id"].drain.$post(inputOf(id)));
   const known = new Spell();

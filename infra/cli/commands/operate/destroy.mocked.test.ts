@@ -5,7 +5,9 @@ import { Command } from "commander";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { destroyCommand } from "./destroy.ts";
 
-vi.mock("../run/plan.ts", () => ({ topologyToDeploy: async () => ({ federation: { name: "shop", regions: [] } }) }));
+vi.mock("../../files-to-deploy.ts", () => ({
+  topologyToDeploy: async () => ({ federation: { name: "shop", regions: [] } }),
+}));
 vi.mock("../run/deploy-account.ts", async (original) => ({
   ...(await original<object>()),
   openAccount: () => Promise.reject(new Error("no account")),

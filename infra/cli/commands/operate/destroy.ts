@@ -13,13 +13,13 @@ import { AccountProblem } from "../../../deploy/cloudflare-api.ts";
 import { removalOf, strayRegions } from "../../../deploy/removal.ts";
 import { readIntactState } from "../../../local/federation-state.ts";
 import { confirm } from "../../confirm.ts";
+import { topologyToDeploy } from "../../files-to-deploy.ts";
 import { guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { FEDERATION_FILE, projectFederation } from "../../project.ts";
 import { mpregLine } from "../../shell.ts";
 import { jsonOption, stateDirOption } from "../../target.ts";
 import { openAccount, platformSays, warnOfIgnoredUrl } from "../run/deploy-account.ts";
-import { topologyToDeploy } from "../run/plan.ts";
 
 interface DestroyOptions {
   readonly dryRun?: boolean;

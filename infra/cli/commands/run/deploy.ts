@@ -64,6 +64,13 @@ import { recordKeys } from "../../../deploy/uploaded-secrets.ts";
 import { type Workspace, writeWorkspace } from "../../../deploy/workspace.ts";
 import type { Wrangler } from "../../../deploy/wrangler.ts";
 import { confirm } from "../../confirm.ts";
+import {
+  refreshWranglerFiles,
+  sitesOption,
+  sitesToDeploy,
+  TOPOLOGY_ARGUMENT,
+  topologyToDeploy,
+} from "../../files-to-deploy.ts";
 import { guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { regionNamed, separateNames } from "../../parse-name.ts";
@@ -107,7 +114,6 @@ import {
   sitesLine,
   surveySites,
 } from "./deploy-sites.ts";
-import { refreshWranglerFiles, sitesOption, sitesToDeploy, TOPOLOGY_ARGUMENT, topologyToDeploy } from "./plan.ts";
 
 interface DeployOptions extends SiteOptions {
   readonly onlyHost?: readonly string[];

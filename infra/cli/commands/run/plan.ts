@@ -1,43 +1,34 @@
 /** `mpreg plan`: what would be deployed, what is missing for it, and its monthly bill. */
 
-import { existsSync } from "node:fs";
-import { basename, relative, resolve } from "node:path";
 import { type Command, Option } from "commander";
-import { type Federation, missingHintWarnings } from "../../../../hub-core/base/config/index.ts";
-import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
-import { DEFAULT_TOPOLOGY } from "../../../base/layout.ts";
+import { missingHintWarnings } from "../../../../hub-core/base/config/index.ts";
+import { usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
 import { quoted } from "../../../base/quoted.ts";
 import type { CachedReads } from "../../../deploy/bill/cached-reads.ts";
 import type { BilledProfile } from "../../../deploy/bill/idle-work.ts";
 import { paidPlanLines } from "../../../deploy/bill/paid-plan.ts";
-import { lossesOfRewrite } from "../../../deploy/changed-deployment.ts";
 import { AccountProblem } from "../../../deploy/cloudflare-api.ts";
 import { copiesElsewhere } from "../../../deploy/copy-namespaces.ts";
-import { type Deployable, readDeployable } from "../../../deploy/deployable.ts";
-import { type DeployableSites, readDeployableSites } from "../../../deploy/deployable-sites.ts";
+import type { Deployable } from "../../../deploy/deployable.ts";
 import { inMiB, memoryWarnings, spaceWarnings } from "../../../deploy/expected-memory.ts";
 import { findAccount } from "../../../deploy/login.ts";
 import { openPathWarnings } from "../../../deploy/open-paths.ts";
 import { type Plan, planOf } from "../../../deploy/plan.ts";
-import {
-  configAdvice,
-  isWrittenFrom,
-  lastWritten,
-  lostBindings,
-  replacedFiles,
-  unguardedScript,
-  wranglerFolder,
-  writeRepositoryFiles,
-} from "../../../deploy/repository-files.ts";
+import { configAdvice, lostBindings, replacedFiles, wranglerFolder } from "../../../deploy/repository-files.ts";
 import { WranglerFailed } from "../../../deploy/wrangler.ts";
-import { DEFAULT_STATE_DIR } from "../../../local/federation-state.ts";
-import { InvalidTopology } from "../../../local/topology.ts";
+import {
+  sitesOption,
+  sitesToDeploy,
+  TOPOLOGY_ARGUMENT,
+  topologyToDeploy,
+  writeWranglerFiles,
+} from "../../files-to-deploy.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { print, progress } from "../../output.ts";
 import { decimal, wholeNumber } from "../../parse-number.ts";
 import { durationMs } from "../../parse-time.ts";
-import { commandNamespace, FEDERATION_FILE, projectFederation, projectSites } from "../../project.ts";
+import { projectSites } from "../../project.ts";
 import { table, wrapped } from "../../table.ts";
 import { jsonOption } from "../../target.ts";
 import { billTable, isolatesLine, siteBillLines } from "./bill-table.ts";
@@ -48,8 +39,6 @@ import { summaryLines } from "./plan-summary.ts";
 import { survivalLines, survivesOfFederation } from "./survives.ts";
 
 const PROFILES = ["responsive", "economy"] as const satisfies readonly BilledProfile[];
-
-export const TOPOLOGY_ARGUMENT = `federation file (default: ${FEDERATION_FILE}, or else the planet in infra/topologies)`;
 
 interface PlanOptions extends Consent {
   readonly profile?: BilledProfile;
@@ -221,47 +210,6 @@ async function jurisdictionWarnings(deployable: Deployable): Promise<string[]> {
   }
 }
 
-/** Without this, the next `wrangler deploy` would undo what `mpreg` has uploaded. */
-export async function refreshWranglerFiles(deployable: Deployable, account: string): Promise<void> {
-  if (isWrittenFrom(deployable, wranglerFolder())) await writeWranglerFiles(deployable, account);
-}
-
-async function writeWranglerFiles(deployable: Deployable, account?: string): Promise<void> {
-  const folder = wranglerFolder();
-  const stateDir = resolve(folder.directory, DEFAULT_STATE_DIR);
-  const losses = await lossesOfRewrite(deployable.federation, await lastWritten(folder), stateDir);
-  for (const file of await writeRepositoryFiles(deployable, folder, account)) progress(`wrote ${file}`);
-  for (const loss of losses) progress(`warning: an upload may leave data behind: ${loss}`);
-  const exposed = deployable.obstacles.length === 0 && unguardedScript(folder);
-  if (exposed)
-    progress(
-      `warning: until the next upload, wrangler delete and wrangler secret act on ${exposed} if they lack --env`,
-    );
-}
-
-/** Makes the file's path relative to the repository, so that generated files do not depend on the working directory. */
-export async function topologyToDeploy(topology = projectFederation() ?? DEFAULT_TOPOLOGY): Promise<Deployable> {
-  if (/^wrangler(\.\w+)?\.toml$|^wrangler\.jsonc?$/.test(basename(topology)))
-    throw usageError(`${topology} is a file of wrangler. Expected a federation file, such as ${FEDERATION_FILE}`);
-  if (/^[\w-]+$/.test(topology) && !existsSync(topology))
-    throw usageError(
-      `there is no file ${topology}. Expected a federation file, such as ${FEDERATION_FILE}. For one region, run mpreg deploy --region ID or mpreg regions remove ID. For a copy of a service, see mpreg register and mpreg clusters remove`,
-    );
-  const deployable = await valid(readDeployable(resolve(topology)));
-  return { ...deployable, file: relative(wranglerFolder().directory, deployable.file) };
-}
-
-export function sitesOption(description: string): Option {
-  return new Option("--sites <file...>", description);
-}
-
-export async function sitesToDeploy(
-  files: readonly string[] | undefined,
-  federation: Federation,
-): Promise<DeployableSites | null> {
-  return files === undefined ? null : valid(readDeployableSites(files, federation, await commandNamespace()));
-}
-
 function cachedReadsOf({ cachedRps, cachedKeys, maxAge, workerIsolates }: PlanOptions): CachedReads | undefined {
   if (cachedRps === undefined) {
     if ((cachedKeys ?? maxAge ?? workerIsolates) === undefined) return undefined;
@@ -278,15 +226,6 @@ function cachedReadsOf({ cachedRps, cachedKeys, maxAge, workerIsolates }: PlanOp
         ? undefined
         : wholeNumber(workerIsolates, "--worker-isolates", { least: 1, most: 1e6 }),
   };
-}
-
-async function valid<T>(reading: Promise<T>): Promise<T> {
-  try {
-    return await reading;
-  } catch (error) {
-    if (error instanceof InvalidTopology) throw new CommandError(error.message, EXIT.usage, { errors: error.errors });
-    throw error;
-  }
 }
 
 function placeLines({ federation, topology, regions, limits, profile }: Plan): string[] {

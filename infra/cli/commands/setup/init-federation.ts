@@ -24,12 +24,12 @@ import {
   writeRepositoryFiles,
 } from "../../../deploy/repository-files.ts";
 import { BINDING, bindingText, type WorkerBinding, withBinding } from "../../../deploy/worker-binding.ts";
+import { topologyToDeploy } from "../../files-to-deploy.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { hideProjectSecrets } from "../../hide-secrets.ts";
 import { print, progress } from "../../output.ts";
 import { commandNamespace, FEDERATION_FILE, hasServers, SECRETS_FILE } from "../../project.ts";
 import { parseSecrets } from "../../secrets-file.ts";
-import { topologyToDeploy } from "../run/plan.ts";
 
 export interface FederationOptions extends Consent {
   readonly worker?: boolean;

@@ -1,11 +1,10 @@
 /** Finds a server of this folder that answers, and signs a token for it. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Target } from "../../../infra/base/api.ts";
+import type { Target, TargetChoice } from "../../../infra/base/api.ts";
 import { CommandError } from "../../../infra/base/errors.ts";
 import { issueToken, type Role } from "../../../infra/base/runtime/tokens.ts";
 import { progress } from "../../../infra/cli/output.ts";
 import { regionNamed } from "../../../infra/cli/parse-name.ts";
-import type { TargetOptions } from "../../../infra/cli/target.ts";
 import { apiUrlOf, PORTS, type Roster, type Server } from "../deploy/join-file.ts";
 import { acceptsWrites, bestServer, closedPortText, hasClosedMesh, type Probe, trustServers } from "../deploy/reach.ts";
 import { readRoster, signingOf } from "../deploy/roster.ts";
@@ -15,7 +14,7 @@ const ELECTION_MS = 5_000;
 const POLL_MS = 250;
 
 /** Null if `--url` names none of the servers. No other URL may get their token. */
-export async function serversTarget({ url, region, token }: TargetOptions, role: Role): Promise<Target | null> {
+export async function serversTarget({ url, region, token }: TargetChoice, role: Role): Promise<Target | null> {
   const roster = await readRoster();
   const names = roster.servers.map(({ name }) => name);
   const named = !url && region && regionNamed(region, names);

@@ -1,9 +1,9 @@
 import { beforeEach, expect, test, vi } from "vitest";
 import { progress } from "../../../infra/cli/output.ts";
+import { withTypedServers } from "../commands/parse-server.ts";
 import type { Roster } from "../deploy/join-file.ts";
 import { bestServer, hasClosedMesh, type Probe } from "../deploy/reach.ts";
 import { readRoster } from "../deploy/roster.ts";
-import { withTypedServers } from "./parse-server.ts";
 import { refuseClosedMesh, targetAmong } from "./project-servers.ts";
 
 vi.mock("../deploy/reach.ts");
