@@ -2,7 +2,7 @@
 import type { Added } from "../hub-core/base/machine/feature-types.ts";
 import type { Reply } from "../hub-core/base/problem.ts";
 import type { HubId } from "../hub-core/base/types.ts";
-import type { Asked, HubOptions } from "../hub-core/hub/contract.ts";
+import type { HubOptions, IncomingRequest } from "../hub-core/hub/contract.ts";
 import type { AwakeTime } from "./awake-time.ts";
 import type { Deployment, Env } from "./deployment/index.ts";
 import type { CallBudget } from "./links/index.ts";
@@ -29,7 +29,7 @@ export interface RunningFeature {
   /** Feeds the effect's result to the hub as an event. */
   perform(effect: Added<"effect">): Promise<void>;
   /** Adds stored data to the core's reply. Returns `reply` itself for any request that needs none. */
-  completed(request: Asked["request"], reply: Promise<Reply>): Promise<Reply>;
+  completed(request: IncomingRequest["request"], reply: Promise<Reply>): Promise<Reply>;
   /** Periodic work belongs here, because a timer of its own would wake the object. */
   timerFired(): void;
 }

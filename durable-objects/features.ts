@@ -3,7 +3,7 @@ import { connect } from "cloudflare:sockets";
 import type { Added } from "../hub-core/base/machine/feature-types.ts";
 import type { Reply } from "../hub-core/base/problem.ts";
 import { type Millis, unreachable } from "../hub-core/base/types.ts";
-import type { Asked } from "../hub-core/hub/contract.ts";
+import type { IncomingRequest } from "../hub-core/hub/contract.ts";
 import type { Post } from "../hub-core/services/notifications/index.ts";
 import type { OutageOptions } from "../hub-core/services/outages/outages.ts";
 import type { Unstored } from "../hub-core/services/traffic/parts.ts";
@@ -49,7 +49,7 @@ class RunningFeatures implements RunningFeature {
     }
   }
 
-  completed(request: Asked["request"], reply: Promise<Reply>): Promise<Reply> {
+  completed(request: IncomingRequest["request"], reply: Promise<Reply>): Promise<Reply> {
     if (request.kind !== "traffic-read") return reply;
     return reply.then((unstored) =>
       unstored.ok ? this.#traffic.read(this.#host.hubId, unstored.value as Unstored, Date.now()) : unstored,

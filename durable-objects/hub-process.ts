@@ -9,7 +9,7 @@ import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
 import { Beat } from "../hub-core/base/time/beat.ts";
 import type { HubId, HubIdentity, Millis } from "../hub-core/base/types.ts";
 import { FEATURES } from "../hub-core/features.ts";
-import type { Asked } from "../hub-core/hub/contract.ts";
+import type { IncomingRequest } from "../hub-core/hub/contract.ts";
 import { Hub } from "../hub-core/hub/hub.ts";
 import type { Question } from "../hub-core/hub/index.ts";
 import { peerKeysOf } from "../lib/env.ts";
@@ -240,7 +240,7 @@ export class HubProcess {
     return all;
   }
 
-  #numbered({ caller, ...request }: Question): Asked {
+  #numbered({ caller, ...request }: Question): IncomingRequest {
     this.#lastRequest += 1;
     return { id: String(this.#lastRequest), request, ...(caller && { caller }) };
   }

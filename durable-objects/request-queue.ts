@@ -11,7 +11,7 @@ import { overloaded, type Priority } from "../hub-core/base/load/priorities.ts";
 import type { Reply } from "../hub-core/base/problem.ts";
 import type { DurationMs, Millis } from "../hub-core/base/types.ts";
 import { REQUESTS } from "../hub-core/features.ts";
-import type { Asked, HubEvent } from "../hub-core/hub/contract.ts";
+import type { HubEvent, IncomingRequest } from "../hub-core/hub/contract.ts";
 import { SMALL_ANSWER_BYTES } from "../hub-core/hub/index.ts";
 import { checkHeap } from "./heap-check.ts";
 import type { Wait } from "./waits.ts";
@@ -26,13 +26,13 @@ const REVIEW_MS: DurationMs = 100;
 export interface QueuedHub {
   now(): Millis;
   after(delayMs: DurationMs, callback: () => void): void;
-  answerBytes(request: Asked["request"]): number;
+  answerBytes(request: IncomingRequest["request"]): number;
   feed(event: HubEvent): void;
   reply(id: string, reply: Reply): void;
 }
 
 class Queued implements Ticket {
-  readonly asked: Asked;
+  readonly asked: IncomingRequest;
   readonly priority: Priority;
   readonly flow: Ticket["flow"];
   readonly since: Millis;
@@ -41,7 +41,7 @@ class Queued implements Ticket {
   readonly #wait: Wait;
   readonly #isLight: boolean;
 
-  constructor(asked: Asked, wait: Wait, bytes: number, isLight: boolean) {
+  constructor(asked: IncomingRequest, wait: Wait, bytes: number, isLight: boolean) {
     const subject = REQUESTS.keptAliveBy(asked.request);
     this.asked = asked;
     this.priority = REQUESTS.priorityOf(asked.request, bytes);
@@ -72,7 +72,7 @@ export class RequestQueue {
     start: (work) => this.#start(work),
     refuse: (work) => void this.#refused.push(work),
   });
-  #due: Asked[] = [];
+  #due: IncomingRequest[] = [];
   #refused: Queued[] = [];
   #delayMs: DurationMs = 0;
   /** Requests that may still start in this turn. */
@@ -91,7 +91,7 @@ export class RequestQueue {
   }
 
   /** Starts the requests that fit in one step. `delayMs` is how long their call has waited before it got here. */
-  submit(all: readonly (readonly [Asked, Wait])[], delayMs: DurationMs = 0): void {
+  submit(all: readonly (readonly [IncomingRequest, Wait])[], delayMs: DurationMs = 0): void {
     const now = this.#hub.now();
     this.#delayMs = Math.max(this.#delayMs, delayMs);
     for (const [asked, wait] of all) {

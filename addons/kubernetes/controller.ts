@@ -28,7 +28,7 @@ import {
 } from "./objects.ts";
 import { isExternal, podsOf } from "./pods.ts";
 import { PublicAddresses } from "./public-address.ts";
-import { type EdgeCall, ServiceCluster, type Wanted } from "./service-cluster.ts";
+import { type EdgeCall, ServiceCluster, type WantedCluster } from "./service-cluster.ts";
 
 const GATEWAY_API = "/apis/gateway.networking.k8s.io/v1";
 const SERVICE_LABEL = "kubernetes.io/service-name";
@@ -150,14 +150,14 @@ class Controller implements AgentPart {
     for (const [id, state] of wanted) if (!this.#clusters.has(id)) this.#start(id, state, false);
   }
 
-  #start(id: string, wanted: Wanted | null, isListed: boolean): void {
+  #start(id: string, wanted: WantedCluster | null, isListed: boolean): void {
     const onRemoved = (): void => void this.#clusters.delete(id);
     const cluster = new ServiceCluster(wanted, { ...this.#context, id, isListed, call: this.#call, onRemoved });
     this.#clusters.set(id, cluster);
     void cluster.run();
   }
 
-  #wantedClusters(): Map<string, Wanted> {
+  #wantedClusters(): Map<string, WantedCluster> {
     const { services, slices, ingresses, gateways, httpRoutes, grpcRoutes } = this.#informers;
     const addresses = new PublicAddresses({
       ingresses: ingresses.objects.values(),
@@ -168,7 +168,7 @@ class Controller implements AgentPart {
     const slicesOf = Map.groupBy(slices.objects.values(), ({ metadata: { namespace, labels } }) =>
       keyOf({ namespace, name: labels?.[SERVICE_LABEL] ?? "" }),
     );
-    const wanted = new Map<string, Wanted>();
+    const wanted = new Map<string, WantedCluster>();
     const valid = new Map<string, Settings>();
     const mistakes = new Map<string, string>();
     const guesses = new Map<string, string>();

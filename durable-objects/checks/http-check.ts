@@ -7,7 +7,7 @@ import {
   isCheckFault,
 } from "../../hub-core/base/checks/outcome.ts";
 import { isNodeEndpoint } from "../../hub-core/base/network/endpoint-address.ts";
-import { type Asked, pastCaches } from "../../lib/checks/past-caches.ts";
+import { type CheckAttempt, pastCaches } from "../../lib/checks/past-caches.ts";
 import { readRawResponse, requestBytes } from "../../lib/checks/raw-http.ts";
 import { type CheckRequest, requestOf } from "../../lib/checks/request.ts";
 import { type CheckResponse, isTimeout, readResponse } from "../../lib/checks/response.ts";
@@ -49,7 +49,7 @@ async function overHttp1(
   const { url, timeoutMs } = check;
   const network = privateNetworksOf(env).of(url);
   const startedAt = Date.now();
-  const ask = async (asked: HttpCheck, signal: AbortSignal): Promise<Asked> => {
+  const ask = async (asked: HttpCheck, signal: AbortSignal): Promise<CheckAttempt> => {
     const askedAt = Date.now();
     const response = await send(asked, connect, env, signal);
     if (typeof response === "string") return { outcome: { kind: "refused", fault: response } };

@@ -9,7 +9,7 @@ import type { Consequences } from "../services/what-if/index.ts";
 import type { TakenOver } from "../sites/dns/answers.ts";
 import type { AddressVerdict, Observation } from "../sites/outside/verdict.ts";
 
-export interface Change {
+export interface DeclarationChange {
   readonly action: "add" | "change" | "remove";
   readonly kind: "namespace" | "site" | "service" | "cluster" | "receiver";
   /** A host, the name of a namespace, a service or a receiver, or the id of a cluster. */
@@ -47,7 +47,7 @@ export interface Applied {
   readonly receipt?: string | undefined;
   readonly changed: boolean;
   readonly dry_run: boolean;
-  readonly changes: readonly Change[];
+  readonly changes: readonly DeclarationChange[];
   /** Null unless this is a dry run that is small enough to simulate. */
   readonly moves: Consequences["moves"] | null;
   readonly unserved: readonly Unserved[];

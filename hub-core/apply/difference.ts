@@ -1,6 +1,6 @@
 /** Lists what an apply changes. The order of hosts, services, clusters and keys makes no difference. */
 import type { Declaration } from "../services/declaration/declaration.ts";
-import type { Change } from "./answers.ts";
+import type { DeclarationChange } from "./answers.ts";
 import { withoutSecrets } from "./secrets.ts";
 
 /** Values as text, by a path such as `check.path`. */
@@ -11,10 +11,10 @@ type Sides = readonly [before: Described, after: Described];
 const SECRET = "(secret)";
 const PAGE_TEXT = "when_down.html";
 
-export function differenceOf(before: Declaration, after: Declaration): Change[] {
+export function differenceOf(before: Declaration, after: Declaration): DeclarationChange[] {
   const shownBefore = withoutSecrets(before, SECRET);
   const shownAfter = withoutSecrets(after, SECRET);
-  const about = (kind: Change["kind"], of: (declaration: Declaration) => Described): Change[] =>
+  const about = (kind: DeclarationChange["kind"], of: (declaration: Declaration) => Described): DeclarationChange[] =>
     changesOf(kind, [of(before), of(after)], [of(shownBefore), of(shownAfter)]);
   return [
     ...about("namespace", topLevelOf),
@@ -78,8 +78,8 @@ function fieldsOf(object: object, prefix = "", fields = new Map<string, string>(
   return fields;
 }
 
-function changesOf(kind: Change["kind"], [before, after]: Sides, [from, to]: Sides): Change[] {
-  return [...new Set([...after.keys(), ...before.keys()])].flatMap((name): Change[] => {
+function changesOf(kind: DeclarationChange["kind"], [before, after]: Sides, [from, to]: Sides): DeclarationChange[] {
+  return [...new Set([...after.keys(), ...before.keys()])].flatMap((name): DeclarationChange[] => {
     const old = before.get(name);
     const wanted = after.get(name);
     if (!wanted) return [{ action: "remove", kind, name, fields: [] }];

@@ -1,7 +1,7 @@
 /** Carries the active cluster, the epoch and the former primaries of a service over to its new name, or to new ids of its clusters (SITE-18). */
 import type { ClusterId } from "../base/types.ts";
 import type { ClusterRecord } from "../base/wire/catalog.ts";
-import { type Decision, UNDECIDED } from "../services/active/decision.ts";
+import { type ActiveDecision, UNDECIDED } from "../services/active/decision.ts";
 import { bounded, historyOf, isSameHistory } from "../services/active/history.ts";
 import type { Mark } from "../services/store/stored-form.ts";
 import { addressesOf } from "./holds.ts";
@@ -18,10 +18,10 @@ export interface Past {
   readonly marks: readonly Mark[];
   /** The services that are `single_active` now. */
   readonly governed: ReadonlySet<string>;
-  decisionOf(service: string): Decision;
+  decisionOf(service: string): ActiveDecision;
 }
 
-export function inheritedBy(heir: Heir, past: Past): Decision {
+export function inheritedBy(heir: Heir, past: Past): ActiveDecision {
   const { service, clusters, sources } = heir;
   const marks = past.marks.filter(({ role }) => role === "active" || role === "standby");
   const predecessor = predecessorOf(heir, { ...past, marks });
@@ -49,7 +49,7 @@ export function inheritedBy(heir: Heir, past: Past): Decision {
   const known = historyOf(source);
   const primaries = known.primaries.flatMap(idsOf);
   const readmitted = known.readmitted.map(renamed);
-  const withHistory = (decision: Decision): Decision => {
+  const withHistory = (decision: ActiveDecision): ActiveDecision => {
     const history = bounded({ ...known, epoch: decision.epoch, primaries, readmitted });
     // An apply writes only the decisions that differ, because a write starts the wait for the leases again.
     return isSameHistory(history, historyOf(decision)) ? decision : { ...decision, history };

@@ -8,7 +8,7 @@ import type { ClusterRecord } from "../base/wire/catalog.ts";
 import { splitKey } from "../catalog/routing/index.ts";
 import { clustersServing } from "../catalog/view/service-health.ts";
 import { candidatesOf, firstChoiceOf } from "../services/active/candidates.ts";
-import type { Decision } from "../services/active/decision.ts";
+import type { ActiveDecision } from "../services/active/decision.ts";
 import { type Declaration, type Revived, singleActiveIn } from "../services/declaration/declaration.ts";
 import { isServed, type Server, type ServingState } from "../services/serving/serving.ts";
 import type { Mark } from "../services/store/stored-form.ts";
@@ -41,7 +41,7 @@ export interface Edit {
   readonly appliedAt: Millis;
   readonly allow: readonly ClusterId[];
   readonly isRollback: boolean;
-  decisionOf(service: string): Decision;
+  decisionOf(service: string): ActiveDecision;
 }
 
 export interface Judgement {
@@ -52,7 +52,7 @@ export interface Judgement {
   readonly droppedHosts: string[];
   readonly typos: Unserved[];
   /** The decision of each wanted `single_active` service, and the cluster that would be active. */
-  readonly decisions: ReadonlyMap<string, Decision>;
+  readonly decisions: ReadonlyMap<string, ActiveDecision>;
   readonly actives: Actives;
   readonly remembered: Mark[];
   /** The present name of each service that the edit renames. */
@@ -79,7 +79,7 @@ export function judge(edit: Edit): Judgement {
   const earlier = recalled(edit.remembered, now, governed, predecessorsIn(wanted, flows), edit.appliedAt);
   const marks = [...marksOf(before, governed), ...earlier];
   const decisions = decisionsOf(edit, next, flows, marks, governed);
-  const inherited = (service: string): Decision => decisions.get(service) as Decision;
+  const inherited = (service: string): ActiveDecision => decisions.get(service) as ActiveDecision;
   const actives = activesOf(wanted.declaration, next, inherited, "cluster");
   const after = outlook(edit, "wanted", next, actives);
   const shown = marksOf(after, new Set(decisions.keys()));
@@ -205,7 +205,7 @@ function decisionsOf(
   flows: readonly Flow[],
   marks: readonly Mark[],
   governed: ReadonlySet<string>,
-): Map<string, Decision> {
+): Map<string, ActiveDecision> {
   const past = { marks, governed, decisionOf };
   return new Map(
     singleActiveIn(declaration).map(({ name: service }) => {

@@ -4,16 +4,16 @@ import { hash32 } from "../base/random.ts";
 import type { SecretKeys } from "../base/wire/key-values.ts";
 import { type Declaration, emptyDeclaration } from "../services/declaration/declaration.ts";
 import { type Head, partsIn, type StoredVersion, unpack } from "../services/store/stored-form.ts";
-import type { Change } from "./answers.ts";
+import type { DeclarationChange } from "./answers.ts";
 import { differenceOf } from "./difference.ts";
 
 interface Edit {
   readonly present: Declaration;
   readonly wanted: Declaration;
-  readonly changes: readonly Change[];
+  readonly changes: readonly DeclarationChange[];
 }
 
-type Field = Change["fields"][number];
+type Field = DeclarationChange["fields"][number];
 
 const MAX_NAMED = 20;
 const DONE = { add: "added", change: "changed", remove: "removed" } as const;
@@ -90,14 +90,14 @@ function itemsOf(value: string | null): Set<string> {
   return new Set(value?.split(", "));
 }
 
-function lookUp(changes: readonly Change[]) {
+function lookUp(changes: readonly DeclarationChange[]) {
   const all = new Map(changes.map((change) => [subjectOf(change), change]));
-  const entry = (like: Change): Change | undefined => all.get(subjectOf(like));
-  const field = (like: Change, name: string): Field | undefined =>
+  const entry = (like: DeclarationChange): DeclarationChange | undefined => all.get(subjectOf(like));
+  const field = (like: DeclarationChange, name: string): Field | undefined =>
     entry(like)?.fields.find((each) => each.field === name);
   return { entry, field };
 }
 
-function subjectOf({ kind, name }: Change): string {
+function subjectOf({ kind, name }: DeclarationChange): string {
   return `${kind} ${name}`;
 }

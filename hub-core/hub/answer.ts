@@ -7,14 +7,14 @@ import type { LogFields } from "../base/telemetry/log-events.ts";
 import { isSampled } from "../base/telemetry/trace.ts";
 import type { HubId } from "../base/types.ts";
 import { asFarAsKnown, starting } from "./catch-up.ts";
-import type { Asked } from "./contract.ts";
+import type { IncomingRequest } from "./contract.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 import type { Request } from "./requests/requests.ts";
 import { holds, type KnownRules } from "./requests/table.ts";
 
 /** Consensus requests and long polls reply in a later step. Everything else replies immediately. */
-export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void {
+export function answer(hub: Hub, all: readonly IncomingRequest[], ctx: StepContext): void {
   for (const asked of all) {
     const { request, caller } = asked;
     ctx.actFor(caller ?? null);
@@ -27,13 +27,13 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
 }
 
 /** Answers a request for which a lean hub has borrowed the claims of other regions. */
-export function answerWithClaims(hub: Hub, asked: Asked, ctx: StepContext): void {
+export function answerWithClaims(hub: Hub, asked: IncomingRequest, ctx: StepContext): void {
   ctx.actFor(asked.caller ?? null);
   answerNow(hub, asked, ctx);
   ctx.actFor(null);
 }
 
-function answerNow(hub: Hub, asked: Asked, ctx: StepContext): void {
+function answerNow(hub: Hub, asked: IncomingRequest, ctx: StepContext): void {
   const isSynced = hub.catchUp.done(ctx.now);
   const rules = hub.requests.of(asked.request);
   const reply = rules ? (refusalOf(hub, rules, asked, isSynced) ?? accept(hub, rules, asked, ctx)) : unknownTo(hub);
@@ -41,7 +41,7 @@ function answerNow(hub: Hub, asked: Asked, ctx: StepContext): void {
 }
 
 /** Returns false if a lean hub knows enough to answer the request now. */
-function leavesToFullHub(hub: Hub, asked: Asked, ctx: StepContext): boolean {
+function leavesToFullHub(hub: Hub, asked: IncomingRequest, ctx: StepContext): boolean {
   const { id, request } = asked;
   const rules = hub.requests.of(request);
   const subject = rules?.subject?.(request);
@@ -51,7 +51,7 @@ function leavesToFullHub(hub: Hub, asked: Asked, ctx: StepContext): boolean {
   return referral !== null;
 }
 
-export function answerAfterLeaving(hub: Hub, all: readonly Asked[], ctx: StepContext): void {
+export function answerAfterLeaving(hub: Hub, all: readonly IncomingRequest[], ctx: StepContext): void {
   for (const asked of all) {
     const rules = hub.requests.of(asked.request);
     const reply = rules?.isAnsweredAfterLeaving
@@ -61,7 +61,7 @@ export function answerAfterLeaving(hub: Hub, all: readonly Asked[], ctx: StepCon
   }
 }
 
-function refusalOf(hub: Hub, rules: KnownRules, asked: Asked, isSynced: boolean): Reply | null {
+function refusalOf(hub: Hub, rules: KnownRules, asked: IncomingRequest, isSynced: boolean): Reply | null {
   const { request, caller } = asked;
   const { self, departure, storage } = hub;
   const view = rules.viewOf(hub);
@@ -96,7 +96,7 @@ function beyondCaller(
   return caller.namespaces && typeof access === "function" ? access(request, caller.namespaces, viewOf(hub)) : null;
 }
 
-function tooFast(hub: Hub, { request, caller }: Asked): Reply | null {
+function tooFast(hub: Hub, { request, caller }: IncomingRequest): Reply | null {
   const isNew = request.kind === "cluster-register" && !hub.registry.catalog.cluster(request.cluster.clusterId);
   const refusal = hub.writeRate.refusal(caller, isNew ? null : hub.requests.keptAliveBy(request), hub.now);
   if (refusal) hub.metrics.count("federation_requests_limited_total");
@@ -104,7 +104,7 @@ function tooFast(hub: Hub, { request, caller }: Asked): Reply | null {
 }
 
 /** Returns null if the reply is sent elsewhere. */
-function accept(hub: Hub, rules: KnownRules, asked: Asked, ctx: StepContext): Reply | null {
+function accept(hub: Hub, rules: KnownRules, asked: IncomingRequest, ctx: StepContext): Reply | null {
   const view = rules.viewOf(hub);
   const request = withOwnKey(asked);
   const isRepeated = "idempotencyKey" in request && hub.registry.idempotentWrites.isRepeated(request, ctx.now);
@@ -131,7 +131,7 @@ function accept(hub: Hub, rules: KnownRules, asked: Asked, ctx: StepContext): Re
 }
 
 /** Scopes an idempotency key, so that tenants cannot read each other's outcomes. */
-function withOwnKey({ request, caller }: Asked): Request {
+function withOwnKey({ request, caller }: IncomingRequest): Request {
   if (!caller?.namespaces || !("idempotencyKey" in request) || request.idempotencyKey === undefined) return request;
   const names = [...caller.namespaces].sort().join(" ");
   const owner = `${hash32(names).toString(36)}-${hash32(names, 1).toString(36)}`;

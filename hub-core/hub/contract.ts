@@ -65,14 +65,14 @@ export type HubEvent =
   /** A batch of client requests. Their consensus writes are appended to the log together. */
   | {
       readonly kind: "requests";
-      readonly asked: readonly Asked[];
+      readonly asked: readonly IncomingRequest[];
       /** How long a heartbeat or a renewal waits at present before it gets here. */
       readonly delayMs?: DurationMs;
       /** The class of each request that the runner has refused since the last batch. */
       readonly shed?: readonly Priority[];
     };
 
-export interface Asked {
+export interface IncomingRequest {
   /** The `reply` effect carries the same id. */
   readonly id: string;
   readonly request: Request;

@@ -9,7 +9,7 @@ import { recordsMissing } from "../base/missing-records.ts";
 import { type Refusal, type Reply, refused } from "../base/problem.ts";
 import type { HubId } from "../base/types.ts";
 import { RESERVED } from "../protocols/reserved-keys/keys.ts";
-import type { Asked, StoredState } from "./contract.ts";
+import type { IncomingRequest, StoredState } from "./contract.ts";
 import type { Hub } from "./hub.ts";
 
 type Parts = Pick<Hub, "catchUp" | "config" | "decisions" | "find" | "now" | "registry" | "self" | "startedAt">;
@@ -85,7 +85,7 @@ export class MissingHubs {
   }
 
   /** `isGathered` says that a successful reply is made from the records of all hubs. */
-  qualify(reply: Reply, asked: Asked, isGathered: boolean): Reply {
+  qualify(reply: Reply, asked: IncomingRequest, isGathered: boolean): Reply {
     const { all } = this;
     const { request } = asked;
     if (all.length === 0 || request.kind === "cluster-heartbeat") return reply;
@@ -103,7 +103,7 @@ export class MissingHubs {
 }
 
 /** An instance registers or ends after a 404, and a restore goes on. They must not wait for a hub that may never return. */
-function needsDenial({ request, caller }: Asked, { problem }: Refusal): boolean {
+function needsDenial({ request, caller }: IncomingRequest, { problem }: Refusal): boolean {
   if (request.kind === "cluster-get") return request.handover !== undefined || caller?.role === "agent";
   if (request.kind === "state-eventual-get") return request.key.startsWith(RESERVED);
   // Edges give an idempotency key to every deletion except those of a restore.

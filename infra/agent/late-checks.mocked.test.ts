@@ -8,7 +8,7 @@ import { pause } from "../../lib/waits.ts";
 import { Agent } from "./agent.ts";
 import { requestOn, withConnection } from "./check-connection.ts";
 import { HubSocket } from "./hub-socket.ts";
-import type { Report } from "./probe.ts";
+import type { HeartbeatBody } from "./probe.ts";
 import { MAX_LATE_ANSWERS } from "./repeated-check.ts";
 import { SiteHosts } from "./site-hosts.ts";
 import * as tokenEnd from "./token-end.ts";
@@ -54,9 +54,9 @@ async function start({ threshold, timeout = "2s" }: { threshold?: number | undef
   };
   const parsed = parseClusterFile(JSON.stringify({ cluster, services }), {});
   if (!parsed.ok) throw new Error(JSON.stringify(parsed));
-  const reports: Report[] = [];
+  const reports: HeartbeatBody[] = [];
   const sent: string[] = [];
-  const ask = async (type: string, report: Report): Promise<object> => {
+  const ask = async (type: string, report: HeartbeatBody): Promise<object> => {
     sent.push(type);
     onAsk(type);
     if (type === "heartbeat") reports.push(report);

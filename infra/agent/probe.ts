@@ -29,7 +29,7 @@ export interface Probe {
 }
 
 /** The body of a heartbeat. */
-export interface Report {
+export interface HeartbeatBody {
   readonly load?: number;
   readonly in_flight?: number;
   readonly services: Readonly<Record<string, { readonly healthy: boolean; readonly load?: number }>>;
@@ -152,7 +152,7 @@ export async function probeService(service: OfferedService, file?: Endpoints): P
   return prober.probe;
 }
 
-export function reportOf(probes: readonly Probe[]): Report {
+export function reportOf(probes: readonly Probe[]): HeartbeatBody {
   const explicit = probes.map(({ load, isExplicit }) => (isExplicit ? (load ?? 0) : 0));
   const lowest = Math.min(...probes.map(({ load }) => load ?? 0));
   const inFlight = inFlightOf(probes);
@@ -170,7 +170,7 @@ export function reportOf(probes: readonly Probe[]): Report {
 }
 
 /** Marks the unhealthy services in the body of a registration. */
-export function withHealth(registration: Registration, { services }: Report): object {
+export function withHealth(registration: Registration, { services }: HeartbeatBody): object {
   const offered = registration.services;
   const marked = offered.map((offer) =>
     services[offer.name]?.healthy === false ? { ...offer, healthy: false } : offer,
@@ -198,10 +198,10 @@ export function thresholdIn(answer: unknown): number {
   return numberOr((answer as { unhealthy_threshold?: unknown } | null)?.unhealthy_threshold) ?? UNHEALTHY_THRESHOLD;
 }
 
-export function hasChanged(report: Report, told: Report): boolean {
+export function hasChanged(report: HeartbeatBody, told: HeartbeatBody): boolean {
   if (String(report.failing_endpoints) !== String(told.failing_endpoints)) return true;
   // Above the capacity, only the requests in flight show how long the queue is.
-  const hasQueue = ({ services }: Report): boolean =>
+  const hasQueue = ({ services }: HeartbeatBody): boolean =>
     Object.values(services).some(({ load = 0 }) => load >= NEARLY_FULL);
   if (report.in_flight !== told.in_flight && (hasQueue(report) || hasQueue(told))) return true;
   return Object.entries(report.services).some(([name, { healthy, load = 0 }]) => {

@@ -17,7 +17,7 @@ export interface Attachment {
   readonly isDirect?: boolean;
 }
 
-export interface DnsRecord {
+export interface ZoneRecord {
   readonly id: string;
   readonly type: string;
   readonly name: string;
@@ -50,7 +50,7 @@ export interface Claim extends Attachment {
   /** A route of another Worker that would keep the visitors, because routes run before custom domains. */
   readonly rival?: Route | undefined;
   /** The records through which visitors reach the host now, which may be wildcards. Null if they cannot be read. */
-  readonly records: readonly DnsRecord[] | null;
+  readonly records: readonly ZoneRecord[] | null;
 }
 
 /** Packets to this address are discarded (RFC 6666). */
@@ -106,13 +106,13 @@ export function routesOf({ api }: Account, zone: Zone): Promise<Route[]> {
   return api.list<Route>(`/zones/${zone.id}/workers/routes`);
 }
 
-export async function recordsNamed({ api }: Account, zoneId: string, name: string): Promise<DnsRecord[]> {
-  const all = await api.list<DnsRecord>(`/zones/${zoneId}/dns_records`, { "name.exact": name });
+export async function recordsNamed({ api }: Account, zoneId: string, name: string): Promise<ZoneRecord[]> {
+  const all = await api.list<ZoneRecord>(`/zones/${zoneId}/dns_records`, { "name.exact": name });
   // These records may be deleted, so the filter of the API is not trusted alone.
   return all.filter((record) => record.name === name && ADDRESS_TYPES.includes(record.type));
 }
 
-export async function recordsReaching(account: Account, zone: Zone, host: string): Promise<DnsRecord[]> {
+export async function recordsReaching(account: Account, zone: Zone, host: string): Promise<ZoneRecord[]> {
   const labels = host.split(".");
   const wildcards = labels.map((_, i) => ["*", ...labels.slice(i + 1)].join("."));
   for (const name of new Set([host, ...wildcards.filter((each) => each.endsWith(`.${zone.name}`))])) {
@@ -122,25 +122,25 @@ export async function recordsReaching(account: Account, zone: Zone, host: string
   return [];
 }
 
-export function recordText({ type, name, content, proxied }: DnsRecord): string {
+export function recordText({ type, name, content, proxied }: ZoneRecord): string {
   return `${name} ${type} ${content}${proxied ? " (proxied)" : ""}`;
 }
 
 /** The records that custom domains have replaced or routes have made proxied, by host. */
-export type Replaced = Readonly<Record<string, { readonly zone: string; readonly records: readonly DnsRecord[] }>>;
+export type Replaced = Readonly<Record<string, { readonly zone: string; readonly records: readonly ZoneRecord[] }>>;
 
 export function replacedFile(stateDir: string, federation: string): string {
   return join(stateDir, "deploy", federation, "replaced-records.json");
 }
 
 /** The user's records that are in the way of a custom domain. Cloudflare itself replaces that of another Worker's domain. */
-export function recordsInTheWay({ host, worker, records, isRouted }: Claim): DnsRecord[] {
+export function recordsInTheWay({ host, worker, records, isRouted }: Claim): ZoneRecord[] {
   if (isRouted) return [];
   return worker === null && !isWildcardHost(host) ? (records ?? []).filter(({ name }) => name === host) : [];
 }
 
 /** A route gets only the requests of a proxied record. */
-export function recordsToProxy({ host, records }: Pick<Claim, "host" | "records">): DnsRecord[] {
+export function recordsToProxy({ host, records }: Pick<Claim, "host" | "records">): ZoneRecord[] {
   return isWildcardHost(host) ? [] : (records ?? []).filter(({ name, proxied }) => name === host && !proxied);
 }
 

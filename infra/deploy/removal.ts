@@ -3,7 +3,7 @@
 import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { type Account, type Binding, bindingsOf, type Zone, zoneOf } from "./account.ts";
 import { lostByRemoval } from "./attachments.ts";
-import { type DnsRecord, domainsOf, type Replaced, recordsNamed, recordText, routesOf } from "./claims.ts";
+import { domainsOf, type Replaced, recordsNamed, recordText, routesOf, type ZoneRecord } from "./claims.ts";
 import { ABSENT, FORBIDDEN, LOOK_UP, unless } from "./cloudflare-api.ts";
 import { isCopyOf, namespacesOf } from "./copy-namespaces.ts";
 import { isWildcardHost } from "./deployable-sites.ts";
@@ -146,7 +146,7 @@ export async function restorations(
   isAttached: boolean,
 ): Promise<RemovalStep[]> {
   const present = isAttached ? [] : await recordsNamed(account, zone, host);
-  const isIn = (list: readonly DnsRecord[], { content }: DnsRecord): boolean =>
+  const isIn = (list: readonly ZoneRecord[], { content }: ZoneRecord): boolean =>
     list.some((other) => other.content === content);
   if (present.some((record) => !isIn(records, record))) return [];
   const unproxied = present.flatMap((record): RemovalStep[] => {
@@ -171,6 +171,6 @@ export async function restorations(
     .concat(unproxied);
 }
 
-function writable({ type, name, content, ttl, proxied, comment, tags }: DnsRecord): object {
+function writable({ type, name, content, ttl, proxied, comment, tags }: ZoneRecord): object {
   return { type, name, content, ttl, proxied, ...(comment && { comment }), ...(tags?.length && { tags }) };
 }

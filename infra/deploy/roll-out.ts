@@ -1,5 +1,5 @@
 /** Deploys regions one at a time, waits for each to be healthy, and stops at the first failure. */
-import { awaitRegion, type RegionAddress, type Wanted } from "../base/rollout/region-health.ts";
+import { awaitRegion, type ExpectedHealth, type RegionAddress } from "../base/rollout/region-health.ts";
 import { endingPreviousKeys } from "./previous-keys.ts";
 import { secretValues } from "./secrets.ts";
 import type { RegionStep } from "./survey.ts";
@@ -50,7 +50,7 @@ export async function rollOut(steps: readonly RegionStep[], options: RollOutOpti
 
 interface DeployOptions {
   readonly wrangler: Wrangler;
-  readonly wanted: Wanted;
+  readonly wanted: ExpectedHealth;
   readonly withinMs: number;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Secrets to set even if the region already has them. */

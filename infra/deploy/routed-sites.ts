@@ -14,7 +14,6 @@ import { hasProxiedPort, NO_OVERRIDES, type Overrides } from "../../lib/proxy/ov
 import { relayHostOf } from "../../lib/proxy/relays.ts";
 import { type Account, type Zone, zoneOf } from "./account.ts";
 import {
-  type DnsRecord,
   type Domain,
   domainsOf,
   NOWHERE,
@@ -22,6 +21,7 @@ import {
   recordsReaching,
   recordsToProxy,
   routesOf,
+  type ZoneRecord,
 } from "./claims.ts";
 import { AccountProblem } from "./cloudflare-api.ts";
 import { PEER_KEY } from "./deployable.ts";
@@ -53,11 +53,11 @@ const commentOf = (script: string): string => `created for ${script}`;
 const peerKeys = (): string[] => Object.values(secretValues([PEER_KEY], process.env)).map(bareKey);
 
 /** The records that may be deleted. A host's working records may have our comment too, because hubs keep attributes. */
-export async function ownRecords(account: Account, zone: Zone, script: string): Promise<DnsRecord[]> {
-  const all = await account.api.list<DnsRecord>(`/zones/${zone.id}/dns_records`, {
+export async function ownRecords(account: Account, zone: Zone, script: string): Promise<ZoneRecord[]> {
+  const all = await account.api.list<ZoneRecord>(`/zones/${zone.id}/dns_records`, {
     "comment.exact": commentOf(script),
   });
-  const own: DnsRecord[] = [];
+  const own: ZoneRecord[] = [];
   for (const record of all.filter(({ comment }) => comment === commentOf(script))) {
     const { name, content } = record;
     const repeatsWildcard = async (): Promise<boolean> =>
@@ -211,7 +211,7 @@ async function provedRecords(
 async function create(
   { account, step }: Routing,
   zone: Zone,
-  record: Pick<DnsRecord, "name" | "type" | "content">,
+  record: Pick<ZoneRecord, "name" | "type" | "content">,
 ): Promise<void> {
   await account.api.call("POST", `/zones/${zone.id}/dns_records`, {
     ...record,

@@ -1,6 +1,6 @@
 /** Inspects the deployed regions and returns the deployment steps in order. */
 import type { Federation } from "../../hub-core/base/config/index.ts";
-import { type RegionAddress, troubles, type Wanted } from "../base/rollout/region-health.ts";
+import { type ExpectedHealth, type RegionAddress, troubles } from "../base/rollout/region-health.ts";
 import { hubsOf } from "./plan.ts";
 import { inOrder } from "./roll-out-order.ts";
 import { askFeed } from "./site-step.ts";
@@ -14,7 +14,7 @@ export interface RegionStep extends RegionAddress {
 
 export interface SurveyOptions {
   readonly wrangler: Wrangler;
-  readonly wanted: Wanted;
+  readonly wanted: ExpectedHealth;
   readonly secrets: readonly string[];
   readonly token: RegionAddress["token"];
   /** Hosts that their script does not have yet. They are not looked up, because resolvers cache "no such name". */

@@ -10,20 +10,20 @@ const FIRST_GATEWAY_STATUS = 502;
 /** A signed URL, a firewall or a strict server may refuse an unknown parameter. That says nothing about health. */
 const REFUSALS_OF_QUERY = [400, 401, 403, 422];
 
-export interface Asked {
+export interface CheckAttempt {
   readonly outcome: CheckOutcome;
   /** Absent without a response. */
   readonly headers?: ResponseHeaders | undefined;
 }
 
 /** Runs the check with `ask`. If a cache has made it pass, further requests try to reach the cluster itself. */
-export async function pastCaches<Result extends Asked>(
+export async function pastCaches<Result extends CheckAttempt>(
   check: HttpCheck,
   ask: (check: HttpCheck) => Promise<Result>,
 ): Promise<Result> {
-  const passesFromCache = ({ outcome, headers }: Asked): boolean =>
+  const passesFromCache = ({ outcome, headers }: CheckAttempt): boolean =>
     outcome.kind === "answered" && statusPasses(outcome.status, check.options) && !!headers && isStored(headers);
-  const isOld = (asked: Asked): boolean =>
+  const isOld = (asked: CheckAttempt): boolean =>
     passesFromCache(asked) && !(Number(asked.headers?.get("age") ?? Infinity) <= RECENT_SECONDS);
 
   const first = await ask(check);

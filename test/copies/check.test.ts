@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { check, RULES, type Rule } from "./check.ts";
 import { excerpt } from "./excerpt.ts";
-import { type Change, emptyHistory, type History, type HubFault, type Reading, type Value } from "./history.ts";
+import { emptyHistory, type History, type HubFault, type ItemChange, type Reading, type Value } from "./history.ts";
 
 const AGES = { route: 15_000, flag: 60_000, token: 16_000, site: 45_000 };
 const ROUTE = { kind: "route", name: "checkout" } as const;
@@ -10,7 +10,7 @@ const TOKEN = { kind: "token", name: "reader" } as const;
 const SITE = { kind: "site", name: "web" } as const;
 
 // The times of these samples are in seconds.
-function write(at: number, value: Value, more: Partial<Change> = {}): Change {
+function write(at: number, value: Value, more: Partial<ItemChange> = {}): ItemChange {
   return { ...ROUTE, value, cause: "write", start: at * 1_000, reached: at * 1_000, ...more };
 }
 

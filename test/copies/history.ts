@@ -11,7 +11,7 @@ export interface Item {
 }
 
 /** The hubs' value of an item has changed. A write that had to be repeated is one change. */
-export interface Change extends Item {
+export interface ItemChange extends Item {
   readonly value: Value;
   readonly cause: "write" | "restore" | "rewind" | "redeployment";
   readonly start: number;
@@ -82,7 +82,7 @@ export interface History {
   /** The documented greatest age of each kind, which depends on the federation file. */
   readonly greatestAgeMs: Readonly<Record<ItemKind, number>>;
   /** Each list is in the order of its starts. */
-  readonly changes: Change[];
+  readonly changes: ItemChange[];
   readonly readings: Reading[];
   readonly faults: HubFault[];
   readonly rollbacks: Rollback[];

@@ -1,9 +1,9 @@
 /** The promises about copies. Most have the form "the answer was the hubs' value at this time or later". */
 import {
-  type Change,
   type History,
   type HubFault,
   type Item,
+  type ItemChange,
   isSameItem,
   type Reading,
   type Value,
@@ -31,7 +31,7 @@ export interface Version {
   readonly from: number;
   /** The last time at which a hub may have had it. */
   readonly until: number;
-  readonly endedBy: Change | undefined;
+  readonly endedBy: ItemChange | undefined;
 }
 
 /** Returns the values of an item in their order. It is absent before its first change. */
@@ -86,7 +86,7 @@ export function mayChangeSides(history: History, reading: Reading): boolean {
   const isCutOff = faultsDuring(history, reading).some(
     ({ kind }) => kind === "region cut off" || kind === "all hubs out",
   );
-  const isSpreading = (change: Change): boolean =>
+  const isSpreading = (change: ItemChange): boolean =>
     isSameItem(change, reading) && change.value === reading.value && change.reached > reading.end;
   return isCutOff && reading.kind === "route" && history.changes.some(isSpreading);
 }

@@ -6,7 +6,7 @@ import { ownToken } from "../../infra/base/runtime/tokens.ts";
 import { sleep, within } from "../../lib/waits.ts";
 import { declarationOf } from "../bench/bill/count.ts";
 import { USER_KEY } from "../bench/bill/platform.ts";
-import { type Change, type Item, isSameItem, type Value } from "./history.ts";
+import { type Item, type ItemChange, isSameItem, type Value } from "./history.ts";
 import { BUSY_ITEMS, FLEET, FLEET_SERVICES, ITEMS, NAMESPACE, type Stage } from "./stage.ts";
 
 interface Answer {
@@ -73,7 +73,7 @@ export class Operator {
   }
 
   /** Records what the hubs have after a restore or a rewind, once they agree. */
-  async survey(cause: Change["cause"], start: number): Promise<void> {
+  async survey(cause: ItemChange["cause"], start: number): Promise<void> {
     const { federation, history, now } = this.#stage;
     const record = async (item: Item): Promise<void> => {
       const shown = new Set(await Promise.all(federation.hubs.map(({ id }) => this.#shown(id, item))));
@@ -127,7 +127,7 @@ export class Operator {
 
   async #write(item: Item, value: Value): Promise<void> {
     const { federation, history, now } = this.#stage;
-    const change: Change = { ...item, value, cause: "write", start: now(), reached: Infinity };
+    const change: ItemChange = { ...item, value, cause: "write", start: now(), reached: Infinity };
     history.changes.push(change);
     this.#writing.add(item);
     await this.#insist(...this.#requestFor(item, value));

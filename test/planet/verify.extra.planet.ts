@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { CheckName, Report } from "../../infra/cli/verify/verify.ts";
+import type { CheckName, VerifyReport } from "../../infra/cli/verify/verify.ts";
 import type { Fault } from "./builds/faulty-platform.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
 import { served } from "./questions.ts";
@@ -21,7 +21,7 @@ const reportFile = (): string => join(planet.stateDir, "report.json");
 async function verify(fault: Fault, ...args: string[]) {
   await Promise.all(planet.state.regions.map(({ region }) => served(planet, region, `/fault/${fault}`)));
   const outcome = await planet.mpreg("verify", ...args, "--report", reportFile());
-  return { ...outcome, report: JSON.parse(await readFile(reportFile(), "utf8")) as Report };
+  return { ...outcome, report: JSON.parse(await readFile(reportFile(), "utf8")) as VerifyReport };
 }
 
 async function isClean(): Promise<boolean> {

@@ -3,7 +3,7 @@ import { Inbox } from "../../durable-objects/inbox.ts";
 import { RequestQueue } from "../../durable-objects/request-queue.ts";
 import type { Reply } from "../../hub-core/base/problem.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import type { Asked, HubEvent } from "../../hub-core/hub/contract.ts";
+import type { HubEvent, IncomingRequest } from "../../hub-core/hub/contract.ts";
 import type { SimHub } from "./sim-hub.ts";
 import type { World } from "./world.ts";
 
@@ -39,7 +39,7 @@ export class Shell {
     this.#queue = new RequestQueue({ now: this.#now, after, answerBytes: () => 0, feed, reply }, REQUESTS_PER_TURN);
   }
 
-  send(asked: Asked, withinMs: DurationMs): void {
+  send(asked: IncomingRequest, withinMs: DurationMs): void {
     const since = this.#now();
     this.#deliver(() => this.#queue.submit([[asked, { since, deadline: since + withinMs }]], this.#now() - since));
   }

@@ -11,7 +11,7 @@ import { session } from "./session.ts";
 
 export type Kind = "hubs" | "clusters" | "state";
 
-export interface Change {
+export interface HistoryEvent {
   /** A page-local id, used as the list key. */
   readonly id: number;
   readonly at: number;
@@ -50,7 +50,7 @@ const MAX_STRETCHES = 60;
 const MAX_REREAD = 20;
 
 /** The newest first. */
-export const changes = signal<readonly Change[]>([]);
+export const changes = signal<readonly HistoryEvent[]>([]);
 /** Each hub's state history, oldest first, beginning with its state when the page was opened. */
 export const hubHistories = signal<ReadonlyMap<string, readonly Stretch[]>>(new Map());
 
@@ -63,7 +63,7 @@ export function latestEvent(kind: Kind, name: string): Thing | undefined {
 }
 
 /** Faults in a snapshot count too, so that a page that is opened during an outage shows them. */
-export function isNews({ was, now, isInSnapshot }: Change): boolean {
+export function isNews({ was, now, isInSnapshot }: HistoryEvent): boolean {
   return was !== null || !isInSnapshot || toneOf(now ?? "") !== "good";
 }
 
@@ -181,7 +181,7 @@ function wordFor({ key, value, state, draining }: Thing): string {
 }
 
 /** Inserts a change by time, because snapshot events arrive unordered. */
-function recordChange(change: Change): void {
+function recordChange(change: HistoryEvent): void {
   const others = changes.peek();
   const older = others.findIndex(({ at }) => at <= change.at);
   changes.value = others.toSpliced(older === -1 ? others.length : older, 0, change).slice(0, MAX_CHANGES);

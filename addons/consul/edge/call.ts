@@ -22,7 +22,7 @@ import { NativeApi } from "./native-api.ts";
 
 export const NAMESPACE_HEADER = "x-consul-namespace";
 
-export interface Call extends ConsulRequest {
+export interface ConsulCall extends ConsulRequest {
   readonly c: ApiCall;
   readonly api: NativeApi;
   /** The agent that forwarded the request, or else this edge. */
@@ -35,11 +35,11 @@ export interface Call extends ConsulRequest {
 }
 
 /** `name` is the part of the path that the endpoint's star stands for. */
-export type Handler = (call: Call, name: string) => Promise<ConsulAnswer>;
+export type Handler = (call: ConsulCall, name: string) => Promise<ConsulAnswer>;
 
 type PlacedHub = Pick<HubView, "region" | "coordinates">;
 
-export async function callOf(c: ApiCall, host: string, request: ConsulRequest): Promise<Call> {
+export async function callOf(c: ApiCall, host: string, request: ConsulRequest): Promise<ConsulCall> {
   const { query } = request;
   if (query.has("stale") && query.has("consistent")) throw new ConsulError(400, "Give ?stale or ?consistent, not both");
   const api = new NativeApi(c);
@@ -70,7 +70,7 @@ async function placedHubs(c: ApiCall, api: NativeApi): Promise<readonly PlacedHu
 }
 
 /** The position of the node's datacenter. It does not depend on the edge, so an agent's failover changes no answer. */
-export function homeOf({ c, node }: Call): Coordinates {
+export function homeOf({ c, node }: ConsulCall): Coordinates {
   const { federation, region } = c.env.deployment;
   return (federation.regions.find(({ id }) => id === node.datacenter) ?? region).coordinates;
 }

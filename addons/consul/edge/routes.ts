@@ -19,7 +19,7 @@ import {
   nodeCommand,
   notSupported,
 } from "../formats/index.ts";
-import { type Call, callOf, type Handler } from "./call.ts";
+import { type ConsulCall, callOf, type Handler } from "./call.ts";
 import { repeatedQuery } from "./catalog/blocking.ts";
 import { CATALOG_ENDPOINTS } from "./catalog/queries.ts";
 import { PUBLICATION_ENDPOINTS, runAtEdge } from "./catalog/registration.ts";
@@ -89,7 +89,7 @@ async function answer(c: ApiCall, url: URL, request: ConsulRequest): Promise<Enc
   if (problem) throw new NativeError(problem);
   const command = nodeCommand(request);
   const endpoint = command
-    ? { handler: (call: Call) => runAtEdge(call, command), name: "" }
+    ? { handler: (call: ConsulCall) => runAtEdge(call, command), name: "" }
     : findEndpoint(ENDPOINTS, request);
   if (!endpoint) throw notSupported(`Consul's endpoint /v1/${request.path}`);
   const call = await callOf(c, url.hostname, request);

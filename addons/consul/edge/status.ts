@@ -7,7 +7,7 @@ import { getConsensusStatus } from "../../../workers/edge/handlers/admin/consens
 import { getRegistryStatus } from "../../../workers/edge/handlers/catalog/clusters/index.ts";
 import { nearestFirst } from "../../../workers/edge/handlers/integrations/datacenter.ts";
 import { type ConsulNode, type Endpoints, nodeId } from "../formats/index.ts";
-import { type Call, type Handler, homeOf } from "./call.ts";
+import { type ConsulCall, type Handler, homeOf } from "./call.ts";
 import { nodesOf } from "./catalog/instances.ts";
 
 /** Some clients choose features by the version. This is the lowest on which Nomad places a job with a service. */
@@ -62,11 +62,11 @@ export const STATUS_ENDPOINTS: Endpoints<Handler> = {
   },
 };
 
-async function knownHubs({ api }: Call): Promise<AnswerTo<"registry-status">["hubs"]> {
+async function knownHubs({ api }: ConsulCall): Promise<AnswerTo<"registry-status">["hubs"]> {
   return (await api.run(getRegistryStatus)).hubs;
 }
 
-async function globalGroup({ api }: Call): Promise<GroupStatus | undefined> {
+async function globalGroup({ api }: ConsulCall): Promise<GroupStatus | undefined> {
   const { groups } = await api.run(getConsensusStatus, { query: { group: GLOBAL_GROUP } });
   return groups[GLOBAL_GROUP];
 }

@@ -2,7 +2,7 @@
 
 import * as types from "@dnsquery/dns-packet/types.js";
 import type { z } from "@hono/zod-openapi";
-import type { DnsRecord, Question, Resolution } from "../formats/index.ts";
+import type { Question, Resolution, ResourceRecord } from "../formats/index.ts";
 import type { dnsJsonSchema } from "./descriptions.ts";
 
 const MAX_TYPE = 65_535;
@@ -31,12 +31,12 @@ export function jsonForm(question: Question, resolution: Resolution): z.output<t
   };
 }
 
-function jsonRecord(record: DnsRecord): { name: string; type: number; TTL: number; data: string } {
+function jsonRecord(record: ResourceRecord): { name: string; type: number; TTL: number; data: string } {
   return { name: absolute(record.name), type: numberOf(record.type), TTL: record.ttl, data: textOf(record) };
 }
 
 /** Formats a record's data as in a zone file (RFC 1035 §5.1). */
-function textOf({ type, data }: DnsRecord): string {
+function textOf({ type, data }: ResourceRecord): string {
   switch (type) {
     case "A":
     case "AAAA":

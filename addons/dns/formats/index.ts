@@ -2,7 +2,6 @@ export { MAX_MESSAGE_BYTES, type Query, readQuery, writeResponse } from "./messa
 export { canonical, isDomainName, parseName, type ServiceName } from "./names.ts";
 export {
   type DnsEndpoint,
-  type DnsRecord,
   failure,
   fixedRecords,
   hostRecords,
@@ -10,6 +9,7 @@ export {
   type Question,
   RCODE,
   type Resolution,
+  type ResourceRecord,
   serviceRecords,
   TTL_S,
 } from "./records.ts";

@@ -1,6 +1,6 @@
 /** Queries and responses as bytes (RFC 1035 §4), with EDNS (RFC 6891). */
 import * as packets from "@dnsquery/dns-packet";
-import { type DnsRecord, type Question, RCODE, type Resolution } from "./records.ts";
+import { type Question, RCODE, type Resolution, type ResourceRecord } from "./records.ts";
 
 export const MAX_MESSAGE_BYTES = 65_535;
 const HEADER_BYTES = 12;
@@ -115,7 +115,7 @@ class Records {
   }
 
   /** Encodes records until the message would exceed `maxBytes`. */
-  add(records: readonly DnsRecord[], maxBytes: number): Uint8Array[] {
+  add(records: readonly ResourceRecord[], maxBytes: number): Uint8Array[] {
     const encoded: Uint8Array[] = [];
     for (const record of records) {
       const bytes = this.#encode(record);
@@ -129,7 +129,7 @@ class Records {
     return encoded;
   }
 
-  #encode(record: DnsRecord): Uint8Array {
+  #encode(record: ResourceRecord): Uint8Array {
     const bytes = packets.answer.encode(forLibrary(record));
     const offset = this.#offsets.get(record.name);
     if (offset === undefined || offset > MAX_OFFSET) return bytes;
@@ -139,6 +139,6 @@ class Records {
 }
 
 /** The library overwrites the strings of a TXT record with their bytes, so it gets a copy. */
-function forLibrary(record: DnsRecord): packets.Answer {
+function forLibrary(record: ResourceRecord): packets.Answer {
   return record.type === "TXT" ? { ...record, data: [...record.data] } : record;
 }

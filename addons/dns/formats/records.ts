@@ -33,7 +33,7 @@ type Soa = Readonly<
   Record<"mname" | "rname", string> & Record<"serial" | "refresh" | "retry" | "expire" | "minimum", number>
 >;
 
-export type DnsRecord = { readonly name: string; readonly ttl: number } & (
+export type ResourceRecord = { readonly name: string; readonly ttl: number } & (
   | { readonly type: "A" | "AAAA" | "CNAME"; readonly data: string }
   | { readonly type: "TXT"; readonly data: readonly string[] }
   | { readonly type: "SRV"; readonly data: Srv }
@@ -42,9 +42,9 @@ export type DnsRecord = { readonly name: string; readonly ttl: number } & (
 
 export interface Resolution {
   readonly rcode: number;
-  readonly answers: readonly DnsRecord[];
-  readonly authorities: readonly DnsRecord[];
-  readonly additionals: readonly DnsRecord[];
+  readonly answers: readonly ResourceRecord[];
+  readonly authorities: readonly ResourceRecord[];
+  readonly additionals: readonly ResourceRecord[];
 }
 
 export interface ServiceData {
@@ -98,7 +98,7 @@ export function serviceRecords(question: Question, service: ServiceData, random:
   switch (type) {
     case "SRV": {
       const answers = distinct(endpoints, ({ host, port }) => `${host} ${port}`).map(
-        ({ priority, weight, port, host }): DnsRecord => ({
+        ({ priority, weight, port, host }): ResourceRecord => ({
           name,
           ttl,
           type,
@@ -146,9 +146,9 @@ function inOrder(endpoints: readonly DnsEndpoint[], random: () => number): DnsEn
     .map(({ endpoint }) => endpoint);
 }
 
-function addressRecords({ name, type }: Question, addresses: readonly string[], ttl: number): DnsRecord[] {
+function addressRecords({ name, type }: Question, addresses: readonly string[], ttl: number): ResourceRecord[] {
   return [...new Set(addresses)]
-    .map((data): DnsRecord => ({ name, ttl, type: data.includes(":") ? "AAAA" : "A", data }))
+    .map((data): ResourceRecord => ({ name, ttl, type: data.includes(":") ? "AAAA" : "A", data }))
     .filter((record) => type === "ANY" || record.type === type);
 }
 
@@ -166,11 +166,11 @@ function attributesOf({ cluster_id, region, version, url, epoch }: DnsEndpoint):
 }
 
 /** An empty answer carries the SOA record, which limits how long resolvers cache it (RFC 2308 §3). */
-function inZone(zone: string, answers: readonly DnsRecord[], rcode: number = RCODE.ok): Resolution {
+function inZone(zone: string, answers: readonly ResourceRecord[], rcode: number = RCODE.ok): Resolution {
   return { rcode, answers, authorities: answers.length === 0 ? [soaOf(zone)] : [], additionals: [] };
 }
 
-function soaOf(zone: string): DnsRecord {
+function soaOf(zone: string): ResourceRecord {
   // These SOA fields are arbitrary. They matter only for zone transfers, which we do not support.
   const transfers = { serial: 1, refresh: 3_600, retry: 600, expire: 86_400 };
   const data = { mname: `ns.${zone}`, rname: `hostmaster.${zone}`, ...transfers, minimum: TTL_S };

@@ -3,7 +3,7 @@ import type { Answer } from "../../../lib/proxy/transport.ts";
 import type { Fault } from "../protocol/protocol.ts";
 
 /**
- * Has a `Call`, because one header costs less CPU time than four. The application sees no header that begins with this
+ * Has a `GatewayCall`, because one header costs less CPU time than four. The application sees no header that begins with this
  * name, and cannot set one.
  */
 export const CALL_HEADER = "x-mpreg-tunnel";
@@ -15,7 +15,7 @@ export const ANY_ENDPOINT = -1;
 const FAULT_HEADER = `${CALL_HEADER}-fault`;
 const FAULT_STATUS = 502;
 
-export interface Call {
+export interface GatewayCall {
   /** The token of the site feed, which only holders of the peer key can make. */
   readonly key: string;
   readonly object: string;
@@ -25,11 +25,11 @@ export interface Call {
   readonly isProbe: boolean;
 }
 
-export function callText({ key, object, endpoint, isProbe }: Call): string {
+export function callText({ key, object, endpoint, isProbe }: GatewayCall): string {
   return `${key} ${object} ${endpoint}${isProbe ? " probe" : ""}`;
 }
 
-export function callOf(text: string): Call {
+export function callOf(text: string): GatewayCall {
   const [key = "", object = "", endpoint, probe] = text.split(" ");
   return { key, object, endpoint: Number(endpoint), isProbe: probe !== undefined };
 }

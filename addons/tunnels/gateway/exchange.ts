@@ -6,7 +6,7 @@ import { within } from "../../../lib/waits.ts";
 import type { Multiplexer } from "../protocol/multiplexer.ts";
 import { type HeaderList, type RequestHead, TunnelError } from "../protocol/protocol.ts";
 import type { Stream } from "../protocol/stream.ts";
-import { CALL_HEADER, type Call, faultResponse, TLS_HEADER } from "./calls.ts";
+import { CALL_HEADER, faultResponse, type GatewayCall, TLS_HEADER } from "./calls.ts";
 import type { VisitorSockets } from "./visitor-sockets.ts";
 
 const SWITCHING_PROTOCOLS = 101;
@@ -18,7 +18,7 @@ const MAX_DISCARDED_BYTES = 32 * 1_024 * 1_024;
 
 export async function exchange(
   request: Request,
-  call: Call,
+  call: GatewayCall,
   streams: Multiplexer,
   sockets: VisitorSockets,
 ): Promise<Response> {
@@ -55,7 +55,7 @@ export async function exchange(
 
 const isApplications = ([name]: HeaderList[number]): boolean => !name.toLowerCase().startsWith(CALL_HEADER);
 
-function headOf({ url, method, headers, body }: Request, { endpoint, isProbe }: Call): RequestHead {
+function headOf({ url, method, headers, body }: Request, { endpoint, isProbe }: GatewayCall): RequestHead {
   const hostAt = url.indexOf("://") + 3;
   const pathAt = url.indexOf("/", hostAt);
   const host = url.slice(hostAt, pathAt);

@@ -5,7 +5,7 @@ import { bearerToken } from "../../../lib/http/bearer-token.ts";
 import { isFeedToken } from "../../../lib/http/feed-token.ts";
 import { OBJECTS } from "../protocol/limits.ts";
 import { DIAL_PATH, GRANT_HEADER } from "../protocol/protocol.ts";
-import { CALL_HEADER, type Call, callOf, faultResponse, objectName } from "./calls.ts";
+import { CALL_HEADER, callOf, faultResponse, type GatewayCall, objectName } from "./calls.ts";
 import type { TunnelEnv } from "./env.ts";
 import { readGrant } from "./grant.ts";
 import { dialRequest } from "./tunnel-object.ts";
@@ -24,7 +24,7 @@ export default {
   },
 } satisfies ExportedHandler<TunnelEnv>;
 
-async function serveVisitor(request: Request, { key, object }: Call, env: TunnelEnv): Promise<Response> {
+async function serveVisitor(request: Request, { key, object }: GatewayCall, env: TunnelEnv): Promise<Response> {
   if (!proven.has(key)) {
     if (!(await isFeedToken(key, peerKeysOf(env)))) return faultResponse("closed");
     if (proven.size < MAX_PROVEN) proven.add(key);

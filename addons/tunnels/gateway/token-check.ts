@@ -10,13 +10,13 @@ export interface Credentials {
   readonly token: string | null;
 }
 
-export type Verdict = "accepted" | "refused" | "unknown";
+export type TokenVerdict = "accepted" | "refused" | "unknown";
 
 /** A firewall in front of an edge may also answer 403, so the status alone closes no tunnel. */
 const REFUSALS: ReadonlySet<unknown> = new Set(["unauthenticated", "token_revoked", "forbidden"]);
 const CALL_TIMEOUT_MS: DurationMs = 2_000;
 
-export async function checkToken({ grant, token }: Credentials): Promise<Verdict> {
+export async function checkToken({ grant, token }: Credentials): Promise<TokenVerdict> {
   const headers = { "user-agent": USER_AGENT, ...(token !== null && { authorization: `Bearer ${token}` }) };
   for (const edge of grant.edges) {
     // `AbortSignal.timeout` would keep the object from hibernating until it fires.

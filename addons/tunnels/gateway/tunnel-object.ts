@@ -17,7 +17,7 @@ import { exchange } from "./exchange.ts";
 import { type Notes, notesOf } from "./notes.ts";
 import { ReturnWait } from "./return-wait.ts";
 import { acceptSiteLink } from "./site-link.ts";
-import { type Credentials, checkToken, type Verdict } from "./token-check.ts";
+import { type Credentials, checkToken, type TokenVerdict } from "./token-check.ts";
 import { TICKET_HEADER, VisitorSockets } from "./visitor-sockets.ts";
 
 const CREDENTIALS_HEADER = "x-mpreg-credentials";
@@ -212,8 +212,8 @@ export class TunnelObject extends DurableObject<TunnelEnv> {
   }
 
   /** Connections with the same token share one call. */
-  async #verdicts(connections: readonly Connection[]): Promise<Map<Connection, Verdict>> {
-    const verdicts = new Map<Connection, Verdict>();
+  async #verdicts(connections: readonly Connection[]): Promise<Map<Connection, TokenVerdict>> {
+    const verdicts = new Map<Connection, TokenVerdict>();
     const checks = Array.from(Map.groupBy(connections, ({ attachment }) => attachment.token).values(), async (same) => {
       const verdict = await checkToken((same.at(-1) as Connection).attachment);
       for (const connection of same) verdicts.set(connection, verdict);

@@ -25,7 +25,7 @@ const REFUSED_WINDOW_MS: DurationMs = 24 * 3_600_000;
 const PUBLISH_EVERY_MS: DurationMs = 5_000;
 const MAX_STREAKS = 1_024;
 
-export interface Change {
+export interface AuditedChange {
   readonly action: string;
   readonly target: string;
 }
@@ -62,7 +62,7 @@ interface Streak {
 
 interface Pending {
   readonly entry: Entry;
-  readonly change: Change;
+  readonly change: AuditedChange;
   readonly caller: typeof NOBODY;
   readonly drafts: readonly Draft[];
 }
@@ -95,7 +95,7 @@ export class AuditTrail {
   }
 
   /** Only the archive records the changes after the first. */
-  asked(id: string, [change, ...implied]: readonly Change[], caller: Caller | undefined, now: Millis): void {
+  asked(id: string, [change, ...implied]: readonly AuditedChange[], caller: Caller | undefined, now: Millis): void {
     if (change) this.#pending.set(id, this.#begin(change, caller ?? NOBODY, now, implied));
   }
 
@@ -103,7 +103,7 @@ export class AuditTrail {
     this.#end(this.#begin({ action, target }, NOBODY, ctx.now), answered(null), ctx);
   }
 
-  #begin(change: Change, caller: typeof NOBODY, now: Millis, implied: readonly Change[] = []): Pending {
+  #begin(change: AuditedChange, caller: typeof NOBODY, now: Millis, implied: readonly AuditedChange[] = []): Pending {
     const entry = this.#entryFor(change, caller, now);
     entry.awaited += 1;
     this.#change(entry, { unsettled: entry.record.unsettled + 1 });
@@ -185,7 +185,7 @@ export class AuditTrail {
     this.#open.add(entry);
   }
 
-  #entryFor(change: Change, caller: typeof NOBODY, now: Millis): Entry {
+  #entryFor(change: AuditedChange, caller: typeof NOBODY, now: Millis): Entry {
     const { subject, role } = caller;
     const windowMs = change.action === "refused" ? REFUSED_WINDOW_MS : WINDOW_MS;
     // A record must not count both ordinary and administrative changes, because the archive replaces only the latter.
@@ -242,7 +242,7 @@ export class AuditTrail {
   }
 }
 
-function recordOf({ action, target }: Change, caller: typeof NOBODY, now: Millis): AuditRecord {
+function recordOf({ action, target }: AuditedChange, caller: typeof NOBODY, now: Millis): AuditRecord {
   const { subject, role, tokenId, requestId } = caller;
   return {
     number: 0,

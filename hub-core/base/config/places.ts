@@ -2,7 +2,7 @@
 import { coordinatesLabel, writtenCoordinates } from "../input/written-coordinates.ts";
 import type { Coordinates } from "../types.ts";
 import { nearestOf } from "./edit-distance.ts";
-import { type Candidate, citiesMeant, cityAtBeginning } from "./places/city-search.ts";
+import { type CityMatch, citiesMeant, cityAtBeginning } from "./places/city-search.ts";
 import { cityInRegion, codeInRegion, placesOfRegion, regionIds } from "./places/cloud-region.ts";
 import { DATA_CENTRES } from "./places/cloud-regions.ts";
 import { areasCalled, type City, cityOfAirport, isWithin, largeCityLike, largestCityIn } from "./places/gazetteer.ts";
@@ -71,7 +71,7 @@ function dataCentre(query: string): Place | undefined {
   const named = codeInRegion(query);
   if (named === null) return undefined;
   const { code, country } = named;
-  const fits = ({ city }: Candidate): boolean => country === null || areasCalled(country).includes(city.country);
+  const fits = ({ city }: CityMatch): boolean => country === null || areasCalled(country).includes(city.country);
   const listed = citiesMeant(DATA_CENTRES[code] ?? "").slice(0, 1);
   const coded = citiesMeant(code).filter(({ city }) => country !== null || city.population >= LEAST_HOSTING_POPULATION);
   const place = placeOf([...listed, ...coded].filter(fits));
@@ -91,7 +91,7 @@ function cityPlace(query: string): Place | undefined {
   const areas = areasMeant(name, cities[0]?.matched === "airport");
   const isNamesake = (city: City): boolean =>
     nameKey(city.name) === nameKey(name) && city.population >= WELL_KNOWN_POPULATION;
-  const fits = ({ city, matched }: Candidate): boolean =>
+  const fits = ({ city, matched }: CityMatch): boolean =>
     matched === "city" &&
     areas.some((area) => isWithin(city, area) || (area.startsWith(city.country) && isNamesake(city)));
   return placeOf(areas.length === 0 ? cities : cities.filter(fits));
@@ -115,13 +115,13 @@ function placeInRegionId(query: string): Place | undefined {
   if (named === null) return undefined;
   const { city, country } = named;
   // Any five letters look like a country and a code, and may then spell another name: `Rakai` gives `Kaira`, for Cairo.
-  const fits = (found: Candidate): boolean =>
+  const fits = (found: CityMatch): boolean =>
     country === null || areasCalled(country).some((area) => isWithin(found.city, area));
   const place = placeOf(citiesMeant(country === null ? city : `${city}, ${country}`).filter(fits));
   return place && { ...place, matched: "cloud-region", others: [] };
 }
 
-function placeOf([first, ...others]: readonly Candidate[]): Place | undefined {
+function placeOf([first, ...others]: readonly CityMatch[]): Place | undefined {
   if (!first) return undefined;
   const { name, country, coordinates } = first.city;
   const likely = others.filter(({ weight }) => weight >= first.weight * LEAST_LIKELY).slice(0, MOST_OTHERS);

@@ -32,8 +32,8 @@ export const RULES = [
 export type RuleName = (typeof RULES)[number];
 
 /** 0 if the candidate is eligible, otherwise 1 + the index of the rule that removed it. */
-export type Verdict = number;
-export const ELIGIBLE: Verdict = 0;
+export type Eligibility = number;
+export const ELIGIBLE: Eligibility = 0;
 const STANDBY = verdict("standby");
 const HEALTH = verdict("health");
 const MAINTENANCE = verdict("maintenance");
@@ -65,7 +65,7 @@ export function admit(service: Service, { active, canUse, isWithheld }: Asker, n
 }
 
 /** Evaluates the rules that depend only on the candidate's record. */
-export function stateRule(candidate: Candidate, ignoresEjection = false): Verdict {
+export function stateRule(candidate: Candidate, ignoresEjection = false): Eligibility {
   const standing = standingOf(candidate.cluster.record, candidate.offered);
   if (standing === "failing" || (standing === "ejected" && !ignoresEjection)) return HEALTH;
   if (standing === "draining") return verdict("drain");
@@ -74,7 +74,7 @@ export function stateRule(candidate: Candidate, ignoresEjection = false): Verdic
 }
 
 /** Like `stateRule`, without the load and the ejections, which change by the second. */
-export function lastingRule(candidate: Candidate): Verdict {
+export function lastingRule(candidate: Candidate): Eligibility {
   const rule = stateRule(candidate, true);
   return rule === CAPACITY && candidate.offered.capacity !== 0 ? ELIGIBLE : rule;
 }
@@ -93,7 +93,7 @@ export function isFull({ cluster, offered }: Candidate): boolean {
   return offered.capacity === 0 || (offered.capacity !== null && effectiveLoad(cluster, offered) >= 1);
 }
 
-export function verdict(rule: RuleName): Verdict {
+export function verdict(rule: RuleName): Eligibility {
   return 1 + RULES.indexOf(rule);
 }
 
@@ -115,7 +115,7 @@ function applyWindows(
     const candidate = candidates[row] as Candidate;
     const { record, vouched } = candidate.cluster;
     const hasOther = vouched ? hasChecked : others.length > 0;
-    const rule = states[row] as Verdict;
+    const rule = states[row] as Eligibility;
     const isInWindow = rule === MAINTENANCE || (isWindowOpen(record, now) && (rule === ELIGIBLE || rule === CAPACITY));
     if (isInWindow) states[row] = !hasOther && mayServeInWindow(record) && !isFull(candidate) ? ELIGIBLE : MAINTENANCE;
   }

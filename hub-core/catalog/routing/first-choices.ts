@@ -1,7 +1,7 @@
 /** Finds the clusters that the router would choose for clients at any place, for answers that cannot rank them. */
 import type { Arm } from "../../base/config/hub-config.ts";
 import type { ClusterId, Millis } from "../../base/types.ts";
-import { admit, ELIGIBLE, lastingRule, RULES, type RuleName, stateRule, type Verdict } from "./admission.ts";
+import { admit, ELIGIBLE, type Eligibility, lastingRule, RULES, type RuleName, stateRule } from "./admission.ts";
 import type { Candidate } from "./candidate-table.ts";
 import { rankOf } from "./score.ts";
 import { fallbacksOf, isOn, sidesOf, unheldSide } from "./splits.ts";
@@ -47,6 +47,6 @@ export function findObstacles(candidates: Candidate[], clients: Clients): (Obsta
     const obstacle = obstacles.get(each);
     const cause = withheld[row];
     if (cause) return ruleOf(cause);
-    return obstacle === undefined ? (RULES[(states[row] as Verdict) - 1] ?? "excluded") : obstacle;
+    return obstacle === undefined ? (RULES[(states[row] as Eligibility) - 1] ?? "excluded") : obstacle;
   });
 }

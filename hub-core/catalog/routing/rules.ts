@@ -4,7 +4,7 @@
  * written. A decision therefore reads only two bytes per candidate.
  */
 import type { Millis } from "../../base/types.ts";
-import { admit, ELIGIBLE, RULES, type RuleName, type Verdict, verdict } from "./admission.ts";
+import { admit, ELIGIBLE, type Eligibility, RULES, type RuleName, verdict } from "./admission.ts";
 import { type CandidateTable, rowOf } from "./candidate-table.ts";
 import { applyFilters, type Filters, filtersKey, namedBy, releaseAt } from "./filters.ts";
 import { withLastResorts } from "./last-resorts.ts";
@@ -79,7 +79,7 @@ export function ofOtherSides({ traits }: CandidateTable, verdicts: Verdicts, { a
 }
 
 export function removedBy(table: CandidateTable, { byTraits, byState }: Verdicts, row: number): RuleName | null {
-  const rule = (byTraits[table.traitsOf[row] as number] as Verdict) || (byState[row] as Verdict);
+  const rule = (byTraits[table.traitsOf[row] as number] as Eligibility) || (byState[row] as Eligibility);
   return rule === ELIGIBLE ? null : (RULES[rule - 1] as RuleName);
 }
 

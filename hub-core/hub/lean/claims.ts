@@ -8,7 +8,7 @@ import { type Backoff, delayOf } from "../../base/time/backoff.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { MessageOf } from "../../base/wire/messages.ts";
 import type { claimMessages } from "../../base/wire/registry-messages.ts";
-import type { Asked } from "../contract.ts";
+import type { IncomingRequest } from "../contract.ts";
 import type { StepContext } from "../effects.ts";
 import type { Hub } from "../hub.ts";
 
@@ -21,7 +21,7 @@ export interface Subject {
 }
 
 interface Lookup {
-  readonly asked: Asked;
+  readonly asked: IncomingRequest;
   readonly subject: Subject;
   /** The hub that was asked last. */
   readonly to?: HubId | undefined;
@@ -41,7 +41,7 @@ const TELL_AGAIN: Backoff = { firstMs: 2_000, longestMs: 16_000 };
 
 export class Claims {
   readonly #hub: Pick<Hub, "catchUp" | "config" | "lean" | "registry" | "self">;
-  readonly #answer: (asked: Asked, ctx: StepContext) => void;
+  readonly #answer: (asked: IncomingRequest, ctx: StepContext) => void;
   /** Oldest try first. */
   readonly #lookups = new Map<number, Lookup>();
   #number: number;
@@ -52,14 +52,14 @@ export class Claims {
   #told = new Map<string, { readonly times: number; readonly againAt: Millis }>();
 
   /** `first` keeps an answer from before a restart from matching a new lookup. */
-  constructor(hub: Hub, first: number, answer: (asked: Asked, ctx: StepContext) => void) {
+  constructor(hub: Hub, first: number, answer: (asked: IncomingRequest, ctx: StepContext) => void) {
     this.#hub = hub;
     this.#number = first;
     this.#answer = answer;
   }
 
   /** Returns true if the request is answered later. Without a full hub, this one decides alone, as in a partition. */
-  defers(asked: Asked, subject: Subject, ctx: StepContext): boolean {
+  defers(asked: IncomingRequest, subject: Subject, ctx: StepContext): boolean {
     const { lean, registry } = this.#hub;
     if ((registry.owns(subject.clusterId) && !subject.withServices) || lean.fullHubs().length === 0) return false;
     if (this.#lookups.size >= MAX_LOOKUPS) ctx.reply(asked.id, this.#refusal());

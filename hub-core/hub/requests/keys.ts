@@ -1,6 +1,6 @@
 /** The requests about keys, leases and proposals. */
 
-import type { Change } from "../../admin/audit/trail.ts";
+import type { AuditedChange } from "../../admin/audit/trail.ts";
 import type { Caller } from "../../base/caller.ts";
 import { beyondToken, coversKey } from "../../base/namespaces.ts";
 import { MAX_PAGE } from "../../base/page-size.ts";
@@ -177,7 +177,7 @@ function storeOf({ agreement }: Pick<Hub, "agreement">, group: GroupId): KeyValu
   return agreement.of(group)?.state.keyValues;
 }
 
-function deletion(group: GroupId, key: string): Change {
+function deletion(group: GroupId, key: string): AuditedChange {
   return { action: "state.delete", target: `${group}:${key}` };
 }
 

@@ -1,6 +1,6 @@
 /** The declaration of a kind of request: who may send it, how it is counted and audited, and how it is answered. */
 
-import type { Change } from "../../admin/audit/trail.ts";
+import type { AuditedChange } from "../../admin/audit/trail.ts";
 import type { Caller } from "../../base/caller.ts";
 import type { Priority } from "../../base/load/priorities.ts";
 import type { ReplyContext } from "../../base/machine/outbox.ts";
@@ -10,7 +10,7 @@ import { answered, type Reply } from "../../base/problem.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { hasLostTo, idTaken, type Registry } from "../../catalog/registry/index.ts";
 import { MAX_PAGE_BYTES } from "../../protocols/state/strong/index.ts";
-import type { Asked } from "../contract.ts";
+import type { IncomingRequest } from "../contract.ts";
 import type { Subject } from "../lean/claims.ts";
 import type { KernelAnswers, KernelRequest } from "./requests.ts";
 
@@ -20,7 +20,7 @@ export interface Rules<View, R, Ctx = ReplyContext> {
   /** Whether it counts towards the caller's write rate. */
   readonly isWrite: boolean;
   /** Only the archive records the changes after the first. */
-  readonly audit: ((request: R, hub: View) => Change | readonly Change[]) | null;
+  readonly audit: ((request: R, hub: View) => AuditedChange | readonly AuditedChange[]) | null;
   /**
    * How it keeps to the namespaces of a token. A function returns the refusal, or null.
    * - `filtered`: `answer` leaves other namespaces out.
@@ -63,7 +63,7 @@ export interface Rules<View, R, Ctx = ReplyContext> {
   /** Estimates an answer that can be larger than its request, so that the runner can limit the answers in progress. */
   readonly answerBytes?: (hub: View, request: R) => number;
   /** Returns nothing if it calls `ctx.reply` instead, now or in a later step. */
-  readonly answer: (hub: View, request: R, ctx: Ctx, asked: Asked) => Reply | Deferred;
+  readonly answer: (hub: View, request: R, ctx: Ctx, asked: IncomingRequest) => Reply | Deferred;
 }
 
 type Deferred = ReturnType<ReplyContext["reply"]>;
@@ -83,7 +83,7 @@ export interface Amendment<View, R, Answer> extends Pick<Rules<View, R>, "refusa
     request: R,
     next: (request: R) => Reply<Answer> | undefined,
     ctx: ReplyContext,
-    asked: Asked,
+    asked: IncomingRequest,
   ) => Reply | Deferred;
 }
 
@@ -116,7 +116,7 @@ export function extended<T extends object>(reply: Reply<T> | undefined, more: (v
 }
 
 /** Restricts a list to the caller's namespaces, before its pagination. */
-export function forCaller<T extends object>(filter: T, { caller }: Asked): T {
+export function forCaller<T extends object>(filter: T, { caller }: IncomingRequest): T {
   return caller?.namespaces ? { ...filter, within: caller.namespaces } : filter;
 }
 

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { GOSSIP_STRATEGIES, type GossipStrategy } from "../../base/config/hub-config.ts";
 import { Random } from "../../base/random.ts";
-import { type Candidate, selectPeers } from "./peer-selection.ts";
+import { type PeerCandidate, selectPeers } from "./peer-selection.ts";
 
 const own = { region: "r0" };
 /** Twelve peers in four regions, `hub-0` the nearest. */
-const candidates: Candidate[] = Array.from({ length: 12 }, (_, i) => ({
+const candidates: PeerCandidate[] = Array.from({ length: 12 }, (_, i) => ({
   hubId: `hub-${i}`,
   region: `r${i % 4}`,
   rttMs: 1 + i * 10,

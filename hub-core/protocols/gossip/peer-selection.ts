@@ -6,7 +6,7 @@ import type { GossipStrategy } from "../../base/config/hub-config.ts";
 import type { Random } from "../../base/random.ts";
 import { type HubId, type RegionId, unreachable } from "../../base/types.ts";
 
-export interface Candidate {
+export interface PeerCandidate {
   readonly hubId: HubId;
   readonly region: RegionId;
   readonly rttMs: number | null;
@@ -16,7 +16,7 @@ export interface Candidate {
 const RANDOM_FLOOR = 0.25;
 
 /** Returns up to `fanout` distinct candidates. */
-export function selectPeers<T extends Candidate>(
+export function selectPeers<T extends PeerCandidate>(
   strategy: GossipStrategy,
   candidates: readonly T[],
   fanout: number,
@@ -39,7 +39,7 @@ export function selectPeers<T extends Candidate>(
 }
 
 /** Picks the lowest round-trip times, except that each pick is random with probability `RANDOM_FLOOR`. */
-function nearest<T extends Candidate>(candidates: readonly T[], fanout: number, random: Random): T[] {
+function nearest<T extends PeerCandidate>(candidates: readonly T[], fanout: number, random: Random): T[] {
   const ordered = candidates.toSorted((a, b) => roundTrip(a) - roundTrip(b) || (a.hubId < b.hubId ? -1 : 1));
   const picked: T[] = [];
   while (picked.length < fanout && ordered.length > 0) {
@@ -50,7 +50,7 @@ function nearest<T extends Candidate>(candidates: readonly T[], fanout: number, 
 }
 
 /** Picks one candidate per region first, and then the others in the given order. */
-function regionsFirst<T extends Candidate>(ordered: readonly T[], fanout: number): T[] {
+function regionsFirst<T extends PeerCandidate>(ordered: readonly T[], fanout: number): T[] {
   const seen = new Set<RegionId>();
   const firsts: T[] = [];
   const others: T[] = [];
@@ -63,7 +63,7 @@ function regionsFirst<T extends Candidate>(ordered: readonly T[], fanout: number
 }
 
 /** Picks a third of the peers from other regions, a third by proximity and the rest at random. */
-function hybrid<T extends Candidate>(candidates: readonly T[], fanout: number, own: RegionId, random: Random): T[] {
+function hybrid<T extends PeerCandidate>(candidates: readonly T[], fanout: number, own: RegionId, random: Random): T[] {
   const foreign = candidates.filter(({ region }) => region !== own);
   const picked = regionsFirst(random.shuffle([...foreign]), Math.ceil(fanout / 3));
   const rest = candidates.filter((candidate) => !picked.includes(candidate));
@@ -72,6 +72,6 @@ function hybrid<T extends Candidate>(candidates: readonly T[], fanout: number, o
   return [...picked, ...random.sample(left, fanout - picked.length)];
 }
 
-function roundTrip({ rttMs }: Candidate): number {
+function roundTrip({ rttMs }: PeerCandidate): number {
   return rttMs ?? Number.MAX_VALUE;
 }

@@ -45,7 +45,7 @@ export interface WorldOptions {
   readonly capacity?: number;
 }
 
-export interface Change {
+export interface ObservedChange {
   readonly at: Millis;
   readonly seenBy: HubId;
   readonly hub: HubId;
@@ -70,7 +70,7 @@ interface Node {
 
 export class World {
   readonly nodes: Node[] = [];
-  readonly changes: Change[] = [];
+  readonly changes: ObservedChange[] = [];
   readonly notices: Notice[] = [];
   now: Millis = 1_000_000;
   loss: number;

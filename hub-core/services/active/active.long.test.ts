@@ -7,7 +7,14 @@ import { EMPTY, HubWorld, type WorldHub } from "../../hub/hub-world.test-helper.
 import type { DeclaredService } from "../declaration/declaration.ts";
 import type { Post, PostOutcome } from "../notifications/index.ts";
 import type { ActiveService } from "./answers.ts";
-import { begun, type Decision, epochByClock, type SavedDecision, savedDecisionSchema, UNDECIDED } from "./decision.ts";
+import {
+  type ActiveDecision,
+  begun,
+  epochByClock,
+  type SavedDecision,
+  savedDecisionSchema,
+  UNDECIDED,
+} from "./decision.ts";
 import { activeText } from "./text.ts";
 
 const THREE_REGIONS: readonly WorldHub[] = [
@@ -607,7 +614,7 @@ function switchTo(clusterId: string, more: object = {}): void {
 const stored = () => (world.hubs.get(at) as Hub).features.view.active.store.of(DB);
 
 /** Changes the stored decision like a leader that does not maintain its history. */
-function overwrite(fields: Partial<Decision>): void {
+function overwrite(fields: Partial<ActiveDecision>): void {
   const { decision, version } = stored();
   const { store } = (world.hubs.get(at) as Hub).features.view.active;
   store.write(DB, { ...decision, ...fields }, version, world.now, () => undefined);

@@ -8,7 +8,7 @@ import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts
 import type { DeclaredService } from "../declaration/declaration.ts";
 import { type Designation, formerPrimariesOf } from "./history.ts";
 
-export interface Candidate {
+export interface ActiveCandidate {
   readonly id: ClusterId;
   readonly priority: number;
   readonly isDeclared: boolean;
@@ -33,7 +33,7 @@ export function candidatesOf(
   namespace: string,
   service: DeclaredService,
   designation: Designation,
-): Candidate[] {
+): ActiveCandidate[] {
   const views = new Map(clustersServing(catalog, namespace, service.name).map((view) => [view.record.clusterId, view]));
   const declared = new Map(service.clusters.map((cluster) => [cluster.id, cluster]));
   const ids = [...new Set([...declared.keys(), ...[...views.keys()].sort()])];
@@ -76,31 +76,32 @@ export function declaredIdsOf({ clusters }: DeclaredService): ClusterId[] {
 }
 
 /** The clusters that run beside the active one at other addresses. Null unless it is healthy, because it may have a new id. */
-export function peersOf(candidates: readonly Candidate[], active: ClusterId | null): ClusterId[] | null {
+export function peersOf(candidates: readonly ActiveCandidate[], active: ClusterId | null): ClusterId[] | null {
   const primary = candidates.find(({ id, fault }) => id === active && fault === null);
   if (!primary) return null;
-  const isElsewhere = ({ addresses }: Candidate): boolean => !addresses.some((url) => primary.addresses.includes(url));
+  const isElsewhere = ({ addresses }: ActiveCandidate): boolean =>
+    !addresses.some((url) => primary.addresses.includes(url));
   return candidates.filter((each) => each !== primary && isElsewhere(each)).map(({ id }) => id);
 }
 
 /** The cluster with which a service starts. Its health does not matter, because it holds the data. */
-export function firstChoiceOf(candidates: readonly Candidate[]): Candidate | undefined {
+export function firstChoiceOf(candidates: readonly ActiveCandidate[]): ActiveCandidate | undefined {
   return candidates.find(({ isFormerPrimary }) => !isFormerPrimary);
 }
 
-export function faultIn(candidates: readonly Candidate[], id: ClusterId): string | null {
+export function faultIn(candidates: readonly ActiveCandidate[], id: ClusterId): string | null {
   const candidate = candidates.find((each) => each.id === id);
   return candidate ? candidate.fault : UNREGISTERED;
 }
 
 /** The clusters that an automatic change may choose, in the order of preference. */
-export function standbysOf(candidates: readonly Candidate[], active: ClusterId | null): ClusterId[] {
+export function standbysOf(candidates: readonly ActiveCandidate[], active: ClusterId | null): ClusterId[] {
   return candidates.flatMap(({ id, fault, isFormerPrimary }) =>
     id !== active && fault === null && !isFormerPrimary ? id : [],
   );
 }
 
-export function standbyOf(candidates: readonly Candidate[], active: ClusterId | null): ClusterId | null {
+export function standbyOf(candidates: readonly ActiveCandidate[], active: ClusterId | null): ClusterId | null {
   return standbysOf(candidates, active)[0] ?? null;
 }
 

@@ -6,11 +6,11 @@ import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { Host } from "../../hub/feature.ts";
 import { type Consensus, followsClock } from "../../protocols/consensus/index.ts";
 import { type Decided, DecidedKeys } from "../../protocols/reserved-keys/decided-keys.ts";
-import { ACTIVE_PREFIX, type Decision, UNDECIDED, withEpochByClock } from "./decision.ts";
+import { ACTIVE_PREFIX, type ActiveDecision, UNDECIDED, withEpochByClock } from "./decision.ts";
 import { type ServiceName, serviceKey } from "./lease.ts";
 
 export interface Stored {
-  readonly decision: Decision;
+  readonly decision: ActiveDecision;
   /** The version of the key, or 0 if there is none. */
   readonly version: number;
 }
@@ -61,7 +61,7 @@ export class DecisionStore {
   }
 
   /** Fails with 412 unless the key still has `version`, so a leader that was replaced or paused changes nothing. */
-  write(name: ServiceName, wanted: Decision, version: number, now: Millis, then: Continuation): void {
+  write(name: ServiceName, wanted: ActiveDecision, version: number, now: Millis, then: Continuation): void {
     const decision = followsClock(this.#group?.state.keyValues.revision ?? 0) ? withEpochByClock(wanted, now) : wanted;
     const key = `${ACTIVE_PREFIX}${serviceKey(name)}`;
     const value = JSON.stringify(decision);
@@ -108,7 +108,11 @@ export class DecisionStore {
   }
 }
 
-function log({ namespace, service }: ServiceName, { cluster_id, epoch, reason, change }: Decision, ctx: ReplyContext) {
+function log(
+  { namespace, service }: ServiceName,
+  { cluster_id, epoch, reason, change }: ActiveDecision,
+  ctx: ReplyContext,
+) {
   const about = { namespace, service, epoch, cluster_id: change?.to ?? cluster_id, reason: change?.reason ?? reason };
   if (change?.phase === "retrying") ctx.log("warn", "promotion_failed", { ...about, detail: change.error });
   else ctx.log("info", "active_cluster_decided", { ...about, phase: change?.phase ?? "active" });

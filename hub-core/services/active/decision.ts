@@ -9,7 +9,7 @@ import { historyOf, historySchema, isSameHistory, merged, type PrimaryHistory, w
 /** The rest of the key is `NAMESPACE/SERVICE`. */
 export const ACTIVE_PREFIX = "mpreg/active/";
 
-export interface Change extends ActiveChange {
+export interface ChangeUnderWay extends ActiveChange {
   /** The epoch that the new cluster gets. */
   readonly epoch: number;
   /** True if the change goes ahead although the new cluster is not healthy. */
@@ -19,7 +19,7 @@ export interface Change extends ActiveChange {
   readonly ready?: { readonly cluster_id: ClusterId; readonly version: number };
 }
 
-export interface Decision {
+export interface ActiveDecision {
   /** Null from the end of the old leases until the promotion has succeeded. */
   readonly cluster_id: ClusterId | null;
   readonly epoch: number;
@@ -29,7 +29,7 @@ export interface Decision {
   readonly since: string | null;
   readonly reason: string;
   /** No lease is renewed while this is set. */
-  readonly change: Change | null;
+  readonly change: ChangeUnderWay | null;
   /** The epoch in which the latest change first failed to promote. It names the alert that its success ends. */
   readonly stuck_in: number | null;
   /** The Idempotency-Key of the last `promote`. */
@@ -45,9 +45,9 @@ export interface Decision {
   readonly readmit_request?: string | undefined;
 }
 
-export type Changing = Decision & { readonly change: Change };
-export type Wanted = Pick<Change, "to" | "reason"> &
-  Partial<Pick<Change, "epoch" | "is_automatic" | "is_forced" | "skips_promotion">>;
+export type Changing = ActiveDecision & { readonly change: ChangeUnderWay };
+export type WantedChange = Pick<ChangeUnderWay, "to" | "reason"> &
+  Partial<Pick<ChangeUnderWay, "epoch" | "is_automatic" | "is_forced" | "skips_promotion">>;
 
 /** The part of a decision that a restore reads from a backup. */
 export const savedDecisionSchema = z.object({
@@ -60,7 +60,7 @@ export const savedDecisionSchema = z.object({
 });
 export type SavedDecision = z.output<typeof savedDecisionSchema>;
 
-export const UNDECIDED: Decision = {
+export const UNDECIDED: ActiveDecision = {
   cluster_id: null,
   epoch: 0,
   lease_ms: 0,
@@ -72,12 +72,12 @@ export const UNDECIDED: Decision = {
   request: null,
 };
 
-export function isChanging(decision: Decision): decision is Changing {
+export function isChanging(decision: ActiveDecision): decision is Changing {
   return decision.change !== null;
 }
 
 /** Until another cluster has served, the last active one has every acknowledged write. A restore replaces one that has not. */
-export function holderOfAllWrites({ cluster_id, previous, restored_from }: Decision): ClusterId | null {
+export function holderOfAllWrites({ cluster_id, previous, restored_from }: ActiveDecision): ClusterId | null {
   return cluster_id ?? (restored_from === undefined ? previous : null);
 }
 
@@ -87,15 +87,15 @@ export function epochByClock(now: Millis): number {
 }
 
 /** For a log that may have lost later decisions (FENCE-3). Nobody has used the epoch of a change that still waits. */
-export function withEpochByClock(decision: Decision, now: Millis): Decision {
+export function withEpochByClock(decision: ActiveDecision, now: Millis): ActiveDecision {
   const { change } = decision;
   if (change?.phase !== "waiting" || change.epoch === 1) return decision;
   return { ...decision, change: { ...change, epoch: Math.max(change.epoch, epochByClock(now)) } };
 }
 
 /** Stops the renewal of leases. It replaces a change that is under way. */
-export function begun(decision: Decision, wanted: Wanted, now: Millis): Changing {
-  const change: Change = {
+export function begun(decision: ActiveDecision, wanted: WantedChange, now: Millis): Changing {
+  const change: ChangeUnderWay = {
     is_automatic: false,
     is_forced: false,
     skips_promotion: false,
@@ -119,7 +119,7 @@ export function begun(decision: Decision, wanted: Wanted, now: Millis): Changing
 }
 
 /** Only allowed while the old cluster is still named, because a promotion cannot be undone. */
-export function cancelled(decision: Changing): Decision {
+export function cancelled(decision: Changing): ActiveDecision {
   return { ...decision, change: null };
 }
 
@@ -138,7 +138,7 @@ export function failed({ change, ...decision }: Changing, error: string): Changi
 }
 
 /** Only allowed once the old leases have ended. */
-export function completed(decision: Changing, leaseMs: DurationMs, now: Millis): Decision {
+export function completed(decision: Changing, leaseMs: DurationMs, now: Millis): ActiveDecision {
   const { change } = decision;
   return {
     ...inNextEpoch(decision),
@@ -158,7 +158,7 @@ function inNextEpoch(decision: Changing): Changing {
 }
 
 /** Returns `present` itself if the backup adds nothing. */
-export function restored(present: Decision, saved: SavedDecision, now: Millis): Decision {
+export function restored(present: ActiveDecision, saved: SavedDecision, now: Millis): ActiveDecision {
   // A change that was under way has probably been completed since, and a promotion may be repeated.
   const to = saved.change?.to ?? saved.cluster_id;
   if (to === null) return present;
@@ -182,7 +182,7 @@ export function restored(present: Decision, saved: SavedDecision, now: Millis): 
 }
 
 /** A new federation that has chosen a cluster of its own does not know the primaries of the old one. */
-function withSavedPrimaries(present: Decision, saved: SavedDecision): Decision {
+function withSavedPrimaries(present: ActiveDecision, saved: SavedDecision): ActiveDecision {
   // The backup has the same decision, perhaps from before a rename of the clusters.
   if (present.since !== null && present.since === saved.since) return present;
   const own = historyOf(present);
@@ -191,7 +191,7 @@ function withSavedPrimaries(present: Decision, saved: SavedDecision): Decision {
 }
 
 /** A new federation counts its epochs from 1 again, so they alone do not show which decision is the later one. */
-function knowsBetter(present: Decision, saved: SavedDecision, hasReached: boolean): boolean {
+function knowsBetter(present: ActiveDecision, saved: SavedDecision, hasReached: boolean): boolean {
   const { cluster_id, epoch, previous, since, change, restored_from } = present;
   // A rename changes the id and perhaps the epoch of a decision, but not its time.
   if (since !== null && since === saved.since) return true;

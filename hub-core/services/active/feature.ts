@@ -18,7 +18,7 @@ import type { Consensus } from "../../protocols/consensus/index.ts";
 import { reservedKeysIn } from "../../protocols/reserved-keys/decided-keys.ts";
 import { isSingleActive } from "../store/single-active.ts";
 import { ActiveClusters } from "./active-clusters.ts";
-import { ACTIVE_PREFIX, type Decision } from "./decision.ts";
+import { ACTIVE_PREFIX, type ActiveDecision } from "./decision.ts";
 import { serviceKey } from "./lease.ts";
 import {
   type ActiveAnswers,
@@ -118,7 +118,7 @@ function activeClustersIn(keyValues: KeyValues): Record<string, string> {
   const decisions = reservedKeysIn(keyValues).filter(({ key }) => key.startsWith(ACTIVE_PREFIX));
   return Object.fromEntries(
     decisions.flatMap(({ key, value }) => {
-      const { change, cluster_id } = value as unknown as Decision;
+      const { change, cluster_id } = value as unknown as ActiveDecision;
       const cluster = change?.to ?? cluster_id;
       return cluster ? [[key.slice(ACTIVE_PREFIX.length), cluster]] : [];
     }),

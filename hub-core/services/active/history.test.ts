@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { begun, completed, type Decision, UNDECIDED } from "./decision.ts";
+import { type ActiveDecision, begun, completed, UNDECIDED } from "./decision.ts";
 import {
   type Designation,
   formerPrimariesOf,
@@ -9,7 +9,7 @@ import {
   withReadmitted,
 } from "./history.ts";
 
-const after = (ids: readonly string[]): Decision =>
+const after = (ids: readonly string[]): ActiveDecision =>
   ids.reduce((decision, to) => completed(begun(decision, { to, reason: "" }, 0), 1, 0), UNDECIDED);
 
 test("ACTIVE-15: the history is bounded, and a primary that it has dropped stays a former one", () => {

@@ -9,7 +9,7 @@ import type { DurationMs, Millis } from "../../base/types.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { Host } from "../../hub/feature.ts";
 import type { DecisionStore } from "./decision-store.ts";
-import { type Lease, LeaseHolder, type Leases, type ServiceName, type Ticket } from "./lease.ts";
+import { type Lease, LeaseHolder, type Leases, type LeaseTicket, type ServiceName } from "./lease.ts";
 import { renewMsFor, timingOf } from "./timing.ts";
 
 export class HubLeases {
@@ -22,7 +22,7 @@ export class HubLeases {
   /** The decisions and services at the last renewal. */
   #renewedFor: readonly unknown[] = [];
   /** The latest read that a quorum has confirmed. This hub has every decision that was committed before it. */
-  #confirmed: Ticket | null = null;
+  #confirmed: LeaseTicket | null = null;
   /** Until this time, the hub counts as being in contact with a quorum. */
   #confirmedUntil: Millis = 0;
   #lacksQuorum = false;

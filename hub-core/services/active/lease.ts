@@ -35,7 +35,7 @@ export interface Leases {
 }
 
 /** The moment before a holder asked. It is only meaningful to that holder. */
-export interface Ticket {
+export interface LeaseTicket {
   readonly askedAt: Millis;
 }
 
@@ -49,12 +49,12 @@ export class LeaseHolder {
   #offsetMs: DurationMs = 0;
 
   /** Call this before the question is sent. */
-  ticket(now: Millis): Ticket {
+  ticket(now: Millis): LeaseTicket {
     return { askedAt: this.#time(now) };
   }
 
   /** Answers may arrive late, in any order and from any hub. The lease that ends last is kept. */
-  take(leases: readonly Lease[], { askedAt }: Ticket, now: Millis): void {
+  take(leases: readonly Lease[], { askedAt }: LeaseTicket, now: Millis): void {
     const time = this.#time(now);
     for (const [key, { until }] of this.#held) if (until <= time) this.#held.delete(key);
     for (const { valid_ms, ...lease } of leases) {

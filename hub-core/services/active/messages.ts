@@ -7,7 +7,7 @@ import type { DurationMs, Millis } from "../../base/types.ts";
 import { PROMOTION_TIMEOUT_MS, type Promotion } from "../declaration/declaration.ts";
 import { type Post, type PostOutcome, UNANSWERED } from "../notifications/index.ts";
 import type { ActiveService } from "./answers.ts";
-import type { Changing, Decision } from "./decision.ts";
+import type { ActiveDecision, Changing } from "./decision.ts";
 import { type ServiceName, serviceKey } from "./lease.ts";
 import { readmissionText } from "./text.ts";
 
@@ -35,7 +35,10 @@ export function errorOf(outcome: PostOutcome): string | null {
 }
 
 /** Ends the alert about a failed promotion, once its service was removed, renamed or has no active cluster any more. */
-export function abandonmentOf({ namespace, service }: ServiceName, { change, stuck_in }: Decision): Announcement[] {
+export function abandonmentOf(
+  { namespace, service }: ServiceName,
+  { change, stuck_in }: ActiveDecision,
+): Announcement[] {
   if (!change || stuck_in === null) return [];
   const about = { namespace, id: `promotion/${stuck_in}/${service}`, subject: `service/${service}/active` };
   const summary = `The promotion of ${change.to} is no longer retried.`;
@@ -43,7 +46,7 @@ export function abandonmentOf({ namespace, service }: ServiceName, { change, stu
   return [{ ...about, phase: "ended", severity: "critical", summary, impact, path: "/console/" }];
 }
 
-export function announcementsOf(shown: ActiveService, decision: Decision, now: Millis): Announcement[] {
+export function announcementsOf(shown: ActiveService, decision: ActiveDecision, now: Millis): Announcement[] {
   const { namespace, service } = shown;
   const { cluster_id, previous, epoch, since, reason, change, stuck_in } = decision;
   const about = { namespace, subject: `service/${service}/active`, path: "/console/" };

@@ -11,10 +11,10 @@ import type { ActiveClusters, Governed } from "./active-clusters.ts";
 import { type ActiveList, type ActiveService, awaitsReadiness, type PromotionResult } from "./answers.ts";
 import { declaredIdsOf, faultIn } from "./candidates.ts";
 import {
+  type ActiveDecision,
   begun,
   cancelled,
   completed,
-  type Decision,
   failed,
   holderOfAllWrites,
   isChanging,
@@ -129,7 +129,7 @@ export function writeActive(
     const service = request.kind === "active-restore" ? null : active.of(request.namespace, request.service);
     later.reply(id, answered(service ?? null));
   };
-  const write = (next: Decision, version: number, now: Millis): void =>
+  const write = (next: ActiveDecision, version: number, now: Millis): void =>
     store.write(request, next, version, now, (written, later) => {
       if (written.ok) finish(later);
       else if (written.problem.status === 412) writeActive(hub, id, request, caller, later);
@@ -156,10 +156,10 @@ export function writeActive(
 function changed(
   hub: Parts,
   request: ActiveWrite,
-  present: Decision,
+  present: ActiveDecision,
   caller: Caller | undefined,
   now: Millis,
-): Reply<Decision> {
+): Reply<ActiveDecision> {
   if (request.kind === "active-restore") return answered(restored(present, request.saved, now));
   const governed = hub.active.services.get(serviceKey(request));
   if (!governed) return notSingleActive(hub, request);
@@ -172,11 +172,11 @@ function changed(
 function promoted(
   { active }: Parts,
   governed: Governed,
-  present: Decision,
+  present: ActiveDecision,
   { service, clusterId: to, force, skipPromotion, idempotencyKey: request }: Promote,
   caller: Caller | undefined,
   now: Millis,
-): Reply<Decision> {
+): Reply<ActiveDecision> {
   const { change } = present;
   if (request === present.request) return answered(present);
   if (to === present.cluster_id) return answered(isChanging(present) ? { ...cancelled(present), request } : present);
@@ -203,9 +203,9 @@ function promoted(
 function readmitted(
   { active }: Parts,
   governed: Governed,
-  present: Decision,
+  present: ActiveDecision,
   { service, clusterId: id, idempotencyKey }: Readmit,
-): Reply<Decision> {
+): Reply<ActiveDecision> {
   if (idempotencyKey === present.readmit_request) return answered(present);
   const { cluster_id: activeId, previous, change } = present;
   const notYet = (reason: string): Reply<never> =>
@@ -235,7 +235,12 @@ function unknownCluster(service: string, id: ClusterId, clusters: readonly Clust
 }
 
 /** A success counts for any attempt of the epoch, because it may arrive after the leader has stopped waiting. */
-function reported({ active, config }: Parts, present: Decision, report: Report, now: Millis): Reply<Decision> {
+function reported(
+  { active, config }: Parts,
+  present: ActiveDecision,
+  report: Report,
+  now: Millis,
+): Reply<ActiveDecision> {
   const { service, cluster_id, epoch, attempt, error } = report;
   if (attempt === 0) return answered(readied(present, report, active.store.of(report).version));
   if (present.epoch !== epoch || cluster_id !== (present.cluster_id ?? present.change?.to)) {
@@ -248,7 +253,11 @@ function reported({ active, config }: Parts, present: Decision, report: Report, 
   return answered(isAwaited ? failed(present, error) : present);
 }
 
-function readied(present: Decision, { cluster_id, epoch, error }: PromotionResult, version: number): Decision {
+function readied(
+  present: ActiveDecision,
+  { cluster_id, epoch, error }: PromotionResult,
+  version: number,
+): ActiveDecision {
   const { change } = present;
   const isAwaited = change?.phase === "waiting" && change.to === cluster_id && present.epoch === epoch;
   if (!isAwaited || error !== null || change.ready?.cluster_id === cluster_id) return present;

@@ -1,8 +1,8 @@
 /** Distinguishes an active cluster that has died from one whose agent has not reconnected after an outage (ACTIVE-9). */
 import { RECONNECTED_WITHIN_MS } from "../../base/time/agent-silence.ts";
 import type { ClusterId, Millis } from "../../base/types.ts";
-import { type Candidate, standbyOf } from "./candidates.ts";
-import type { Decision } from "./decision.ts";
+import { type ActiveCandidate, standbyOf } from "./candidates.ts";
+import type { ActiveDecision } from "./decision.ts";
 
 export class Silence {
   /** No automatic change happens before this time. */
@@ -12,7 +12,7 @@ export class Silence {
   #hadStandby = false;
 
   /** `outageEnd` returns the last time at which a hub started, or this one regained its quorum. */
-  follow(decision: Decision, candidates: readonly Candidate[], outageEnd: () => Millis, now: Millis): void {
+  follow(decision: ActiveDecision, candidates: readonly ActiveCandidate[], outageEnd: () => Millis, now: Millis): void {
     const { cluster_id: id, since: activeSince } = decision;
     const hadStandby = this.#hadStandby;
     this.#hadStandby = id !== null && standbyOf(candidates, id) !== null;

@@ -4,9 +4,9 @@ import type { DurationMs, Millis, RegionId } from "../../base/types.ts";
 import { addEvidence, evidenceOf, NO_EVIDENCE } from "../traffic/evidence.ts";
 import { addFigures, errorsOf, noFigures, percentileOf, requestsOf } from "../traffic/figures.ts";
 import type { Figures } from "../traffic/rows.ts";
-import type { Compared, Counts, Report } from "./records.ts";
+import type { CanaryReport, Compared, Counts } from "./records.ts";
 
-export type Findings = Pick<Report, "compared" | "errors" | "latency">;
+export type Findings = Pick<CanaryReport, "compared" | "errors" | "latency">;
 
 /** The figures of one cluster. */
 export interface Observed {

@@ -61,7 +61,7 @@ const report = struct({
 export type Counts = Decoded<typeof counts>;
 export type Compared = Decoded<typeof compared>;
 export type Run = Decoded<typeof run>;
-export type Report = Decoded<typeof report>;
+export type CanaryReport = Decoded<typeof report>;
 
 /** A hub reuses the slots of cleared canaries, which bounds its records without withdrawals. */
 export const canaryRecord = recordKind({

@@ -1,6 +1,6 @@
 /** A fault may begin or end while the recorder does not run. Its incident then has no known duration (INC-18). */
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
-import type { PriorChange, Report } from "./records.ts";
+import type { IncidentReport, PriorChange } from "./records.ts";
 
 /** The latest time in which a hub did not run. After a restart, `from` is not known and equals `until`. */
 export interface Absence {
@@ -13,7 +13,7 @@ const RETURN = "hub.return";
 
 /** Returns the hub's return as evidence, if the start or the end of the incident was found within `noticeMs` after it. */
 export function returnNear(
-  { beganAt, endedAt }: Pick<Report, "beganAt" | "endedAt">,
+  { beganAt, endedAt }: Pick<IncidentReport, "beganAt" | "endedAt">,
   { hubId, from, until }: Absence,
   noticeMs: DurationMs,
 ): PriorChange[] {
@@ -24,7 +24,7 @@ export function returnNear(
   return [{ at: until, action: RETURN, target: hubId, summary, by: "", namespace: null }];
 }
 
-export function missedOf({ beganAt, changes }: Report): { part: "start" | "end"; hubId: HubId } | null {
+export function missedOf({ beganAt, changes }: IncidentReport): { part: "start" | "end"; hubId: HubId } | null {
   const latest = changes.find(({ action }) => action === RETURN);
   return latest ? { part: latest.at > beganAt ? "end" : "start", hubId: latest.target } : null;
 }

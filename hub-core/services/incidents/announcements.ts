@@ -4,10 +4,10 @@ import type { Announcement } from "../../base/machine/announcement.ts";
 import { visibleTo } from "./answers.ts";
 import { hurtsVisitors, sizeOf, subjectOf } from "./faults.ts";
 import type { Incident } from "./ledger.ts";
-import type { Report } from "./records.ts";
+import type { IncidentReport } from "./records.ts";
 import { causeOf, impactOf, resolutionOf, severityOf, summaryOf } from "./wording.ts";
 
-export function announcementsOf(incident: Incident, before: Report | null): Announcement[] {
+export function announcementsOf(incident: Incident, before: IncidentReport | null): Announcement[] {
   const { id, report: whole } = incident;
   const named = [...whole.faults, ...whole.services].flatMap(({ namespace }) => namespace ?? []);
   // Null stands for all other namespaces, so it comes last.

@@ -7,7 +7,7 @@ import type { MadeDecision } from "../../catalog/replay/index.ts";
 import { isListed } from "../namespace-filter.ts";
 import { causesFirst, hurtsVisitors } from "./faults.ts";
 import { type Incident, type Ledger, newestFirst } from "./ledger.ts";
-import type { Fault, Report, TallyRow } from "./records.ts";
+import type { Fault, IncidentReport, TallyRow } from "./records.ts";
 import { sumRows } from "./tallies.ts";
 import { causeOf, impactOf, isMerged, resolutionOf, severityOf, summaryOf, totalOf } from "./wording.ts";
 
@@ -136,7 +136,7 @@ export function visibleTo(incident: Incident, mayRead: (namespace: string) => bo
   };
 }
 
-function isInTime({ endedAt }: Report, { since = 0, state }: IncidentFilter): boolean {
+function isInTime({ endedAt }: IncidentReport, { since = 0, state }: IncidentFilter): boolean {
   return endedAt === null ? state !== "ended" : state !== "open" && endedAt >= since;
 }
 

@@ -1,7 +1,7 @@
 import { covers } from "../../base/namespaces.ts";
 import type { Millis } from "../../base/types.ts";
 import type { RecordOf } from "../../base/wire/record-kind.ts";
-import type { Asked, HubOptions } from "../../hub/contract.ts";
+import type { HubOptions, IncomingRequest } from "../../hub/contract.ts";
 import type { Feature, Host, States } from "../../hub/feature.ts";
 import { extended, forCaller, inNamespace, LISTING, URGENT_WRITE } from "../../hub/requests/rules.ts";
 import { sickStatesOf, withSickEndpoints } from "../passive-health/answers.ts";
@@ -89,7 +89,7 @@ export const incidents: Feature<"incidents", Needs> = {
   },
 };
 
-function asReader<R extends IncidentEnd | IncidentRequest>(request: R, { caller }: Asked): R {
+function asReader<R extends IncidentEnd | IncidentRequest>(request: R, { caller }: IncomingRequest): R {
   return { ...request, within: caller?.namespaces ?? null, isAdmin: caller?.role === "admin" };
 }
 

@@ -1,7 +1,7 @@
 /** Decides which faults have one cause (INC-5). */
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { hurtsVisitors, subjectOf } from "./faults.ts";
-import type { Fault, Report } from "./records.ts";
+import type { Fault, IncidentReport } from "./records.ts";
 
 /** The clusters of a lost region are found dead only after their adoption, and one by one. */
 const REGION_REACH_MS: DurationMs = 300_000;
@@ -12,7 +12,7 @@ const isOutside = ({ kind }: Fault): boolean => kind === "site" || kind === "add
 const isForecast = ({ kind }: Fault): boolean => kind === "certificate" || kind === "disk";
 
 /** A service that goes down prefers the incident about its own clusters to one that only began with it. */
-export function incidentFor<T extends Pick<Report, "beganAt" | "faults">>(
+export function incidentFor<T extends Pick<IncidentReport, "beganAt" | "faults">>(
   fault: Fault,
   open: readonly T[],
   windowMs: DurationMs,
@@ -26,7 +26,7 @@ export function incidentFor<T extends Pick<Report, "beganAt" | "faults">>(
  * True if `fault` belongs to the open incident. Faults that begin within `windowMs` of each other count as
  * simultaneous.
  */
-function belongsTo(fault: Fault, incident: Pick<Report, "beganAt" | "faults">, windowMs: DurationMs): boolean {
+function belongsTo(fault: Fault, incident: Pick<IncidentReport, "beganAt" | "faults">, windowMs: DurationMs): boolean {
   const isNear = (at: Millis): boolean => Math.abs(fault.since - at) <= windowMs;
   const isSimultaneous = isNear(incident.beganAt);
   return incident.faults.some((known) => {

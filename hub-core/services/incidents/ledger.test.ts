@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import type { Context } from "../../base/machine/outbox.ts";
 import { KEPT_FOR_MS, Ledger } from "./ledger.ts";
-import { INCIDENT_SLOTS, type Report } from "./records.ts";
+import { INCIDENT_SLOTS, type IncidentReport } from "./records.ts";
 
-function reportOf(name: string, endedAt: number | null, revision = 1): Report {
+function reportOf(name: string, endedAt: number | null, revision = 1): IncidentReport {
   const place = { namespace: "default", region: "r", clusterId: name, services: [] };
   const faults = [{ kind: "cluster", name, ...place, since: 0, end: null, hasVanished: false, seen: [] } as const];
   return {

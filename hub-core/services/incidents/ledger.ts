@@ -11,15 +11,15 @@ import {
   type Fault,
   INCIDENT_SLOTS,
   type IncidentRecord,
+  type IncidentReport,
   incidentRecord,
   type LedgerRecord,
-  type Report,
 } from "./records.ts";
 
 export interface Incident {
   readonly id: string;
   /** The newest report of any hub. */
-  readonly report: Report;
+  readonly report: IncidentReport;
   readonly recorder: HubId;
   /** Each hub's record of the incident. */
   readonly parts: ReadonlyMap<HubId, IncidentRecord>;

@@ -32,7 +32,7 @@ import {
 import { incidentFor } from "./grouping.ts";
 import { keepDecisions } from "./kept-decisions.ts";
 import type { Ledger } from "./ledger.ts";
-import { affectedService, type Fault, fault as faultCodec, priorChange, type Report } from "./records.ts";
+import { affectedService, type Fault, fault as faultCodec, type IncidentReport, priorChange } from "./records.ts";
 import type { Found, Scene } from "./scene.ts";
 import { trialEndOf } from "./trial.ts";
 import { VanishedServices } from "./vanished-services.ts";
@@ -40,7 +40,7 @@ import { VanishedServices } from "./vanished-services.ts";
 /** A report that was written in this step. `before` is null if it opened the incident. */
 export interface Revision {
   readonly id: string;
-  readonly before: Report | null;
+  readonly before: IncidentReport | null;
 }
 
 interface Draft extends Revision {
@@ -217,7 +217,7 @@ export class Recorder {
     faultlessSince: Millis,
     scene: Scene,
     mustMakeRoom: boolean,
-  ): Report {
+  ): IncidentReport {
     const { catalog, now, self, absence } = scene;
     const { id, before, beganAt, current } = draft;
     const sources = this.#hub;
@@ -280,7 +280,7 @@ export class Recorder {
   }
 }
 
-function changingPartOf({ endedAt, faults, unlisted, services }: Report): string {
+function changingPartOf({ endedAt, faults, unlisted, services }: IncidentReport): string {
   return JSON.stringify([endedAt, faults, unlisted, services]);
 }
 

@@ -7,7 +7,7 @@ import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { type Counted, keyOf, MAX_SERIES } from "./error-rates.ts";
 import type { Incident, Ledger } from "./ledger.ts";
-import { MAX_TALLY_ROWS, type Report, type TallyRow } from "./records.ts";
+import { type IncidentReport, MAX_TALLY_ROWS, type TallyRow } from "./records.ts";
 
 interface Tally {
   rows: readonly TallyRow[];
@@ -76,7 +76,7 @@ export class Tallies {
     this.#add(tally, report, [...this.#recent.values()].flat().filter(isPart));
   }
 
-  #add(tally: Tally, report: Report, rows: readonly Counted[]): void {
+  #add(tally: Tally, report: IncidentReport, rows: readonly Counted[]): void {
     for (const row of rows) {
       if (!report.services.some(({ namespace, name }) => namespace === row.namespace && name === row.service)) continue;
       const { namespace, clusterId, requests } = row;
@@ -92,7 +92,7 @@ export class Tallies {
     }
   }
 
-  #isInvolved({ clusterId }: Counted, { faults }: Report): boolean {
+  #isInvolved({ clusterId }: Counted, { faults }: IncidentReport): boolean {
     if (clusterId === null) return true;
     const region = this.#catalog.cluster(clusterId)?.record.region;
     return faults.some((fault) => fault.clusterId === clusterId || (fault.kind === "region" && fault.name === region));

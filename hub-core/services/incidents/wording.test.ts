@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Report } from "./records.ts";
+import type { IncidentReport } from "./records.ts";
 import { impactOf } from "./wording.ts";
 
 test.each([
@@ -10,5 +10,5 @@ test.each([
 ])("INC-9: the end of an incident gives %i requests and %i failures as a lower bound", (requests, failed, impact) => {
   const faults = [{ kind: "errors", seen: [], end: { at: 1, outcome: "recovered" } }];
   const tally = [{ namespace: "default", clusterId: null, requests, failed, failovers: 0 }];
-  expect(impactOf({ faults, endedAt: 1 } as unknown as Report, tally)).toContain(impact);
+  expect(impactOf({ faults, endedAt: 1 } as unknown as IncidentReport, tally)).toContain(impact);
 });

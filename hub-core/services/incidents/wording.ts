@@ -6,9 +6,9 @@ import {
   type AffectedService,
   FALLBACK_OF,
   type Fault,
+  type IncidentReport,
   NO_FAILOVER,
   NO_RECORDS,
-  type Report,
   type TallyRow,
 } from "./records.ts";
 
@@ -28,11 +28,11 @@ const ENDINGS = {
 } as const;
 
 /** Returns the fault that explains the others. */
-export function causeOf({ faults }: Pick<Report, "faults">): Fault {
+export function causeOf({ faults }: Pick<IncidentReport, "faults">): Fault {
   return faults.toSorted(causesFirst)[0] as Fault;
 }
 
-export function summaryOf(report: Report): string {
+export function summaryOf(report: IncidentReport): string {
   const cause = causeOf(report);
   const named = (kind: Fault["kind"]): string[] =>
     report.faults.filter((fault) => fault.kind === kind).map(({ name }) => name);
@@ -85,7 +85,10 @@ export function summaryOf(report: Report): string {
 }
 
 /** Describes what visitors notice now, or for an ended incident what they have noticed. */
-export function impactOf({ faults, services, endedAt, onOwnServers }: Report, tally: readonly TallyRow[]): string {
+export function impactOf(
+  { faults, services, endedAt, onOwnServers }: IncidentReport,
+  tally: readonly TallyRow[],
+): string {
   if (endedAt !== null) {
     if (faults.some(isDismissed)) return "MPREG has not seen it recover.";
     const merged = faults.filter(isMerged).map(({ name }) => name);
@@ -159,7 +162,7 @@ function untilFallback(harmed: readonly string[], services: readonly AffectedSer
   )}`;
 }
 
-export function resolutionOf(report: Report): string | null {
+export function resolutionOf(report: IncidentReport): string | null {
   if (report.endedAt === null) return null;
   // A removal or an ejection does not end an incident. The return of the service or endpoint does.
   const cause = causeOf(report);
@@ -199,7 +202,7 @@ export function resolutionOf(report: Report): string | null {
   return `${all} ${haveRecovered ? "recovered" : "recovered or were taken out of service"} ${after}.`;
 }
 
-function durationOf(report: Report, endedAt: Millis): string {
+function durationOf(report: IncidentReport, endedAt: Millis): string {
   const missed = missedOf(report);
   const seen = spoken(endedAt - report.beganAt);
   if (!missed) return seen;
@@ -209,7 +212,7 @@ function durationOf(report: Report, endedAt: Millis): string {
 }
 
 /** An open incident is critical while visitors are harmed. An ended one is critical if they ever were. */
-export function severityOf({ faults, endedAt }: Pick<Report, "faults" | "endedAt">): "critical" | "warning" {
+export function severityOf({ faults, endedAt }: Pick<IncidentReport, "faults" | "endedAt">): "critical" | "warning" {
   // In the moment before its end, an incident keeps the severity of its last faults.
   const endOf = ({ end }: Fault): number => end?.at ?? Number.POSITIVE_INFINITY;
   const last = Math.max(...faults.map(endOf));

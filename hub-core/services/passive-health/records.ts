@@ -26,7 +26,7 @@ const verdict = struct({
   kinds: list(uint, MAX_KINDS_NAMED),
   detail: text(128),
 });
-export type Verdict = Decoded<typeof verdict>;
+export type PassiveVerdict = Decoded<typeof verdict>;
 
 export const verdictsRecord = recordKind({
   ...USUAL_RULES,

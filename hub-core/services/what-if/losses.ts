@@ -43,7 +43,7 @@ export interface Subject {
   readonly clusters: readonly ClusterView[];
 }
 
-export interface Verdict {
+export interface LossVerdict {
   /** 2 if a cluster is left after the loss of any region, 1 if only after the loss of any cluster, and otherwise 0. */
   readonly spare: number;
   /** The smallest loss that leaves no cluster. */
@@ -89,7 +89,7 @@ export class Losses {
   }
 
   /** Supposes that the traffic of `subject` meets `clusters`. Loads up to `threshold` are not reported. */
-  *judge(subject: Subject, threshold = 1, clusters = subject.clusters): Generator<void, Verdict> {
+  *judge(subject: Subject, threshold = 1, clusters = subject.clusters): Generator<void, LossVerdict> {
     yield* this.#pace.did(READING * clusters.length);
     // A standby counts, because it can be promoted. A former primary cannot.
     const former = this.#present.policy.actives.get(serviceKey(subject))?.former_primaries ?? [];
@@ -129,7 +129,7 @@ export class Losses {
     serving: readonly ClusterView[],
     losses: readonly Loss[],
     threshold: number,
-  ): Generator<void, Verdict["overload"]> {
+  ): Generator<void, LossVerdict["overload"]> {
     const { now } = this.#present;
     const copy = this.#copy;
     const pace = this.#pace;

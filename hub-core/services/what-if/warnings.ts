@@ -8,7 +8,7 @@ import type { CatalogCopy } from "./copy.ts";
 import { type Flow, offerKey } from "./flow.ts";
 import { type Policy, serversIn } from "./policy.ts";
 import type { ClientGroup } from "./traffic.ts";
-import type { Change, Load } from "./what-if.ts";
+import type { BeforeAndAfter, Load } from "./what-if.ts";
 import { overloadText, percent } from "./wording.ts";
 
 export const WARNING_CODES = [
@@ -32,7 +32,7 @@ interface Side {
   readonly owned: Survey["owned"];
 }
 
-export function warningsOf(groups: readonly ClientGroup[], { before, after }: Change<Side>): Warning[] {
+export function warningsOf(groups: readonly ClientGroup[], { before, after }: BeforeAndAfter<Side>): Warning[] {
   const known = new Set(faultsOf(groups, before).map(({ message }) => message));
   return faultsOf(groups, after).filter(({ message }) => !known.has(message));
 }

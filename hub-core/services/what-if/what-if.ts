@@ -39,7 +39,7 @@ export interface Scope {
   readonly within?: Namespaces | undefined;
 }
 
-export interface Change<T> {
+export interface BeforeAndAfter<T> {
   readonly before: T;
   readonly after: T;
 }
@@ -49,10 +49,10 @@ export interface Load {
   readonly cluster_id: ClusterId;
   readonly namespace: string;
   readonly service: string;
-  readonly in_flight: Change<number>;
-  readonly rps: Change<number>;
+  readonly in_flight: BeforeAndAfter<number>;
+  readonly rps: BeforeAndAfter<number>;
   /** Null without a known capacity. */
-  readonly load: Change<number> | null;
+  readonly load: BeforeAndAfter<number> | null;
 }
 
 export interface Latency {
@@ -314,7 +314,7 @@ function fullestFirst(loads: Load[]): Load[] {
   );
 }
 
-function differs({ before, after }: Change<number>): boolean {
+function differs({ before, after }: BeforeAndAfter<number>): boolean {
   return Math.abs(after - before) > CHANGED * Math.max(before, after);
 }
 

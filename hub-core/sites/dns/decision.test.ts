@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Candidate, decide } from "./decision.ts";
+import { type DnsCandidate, decide } from "./decision.ts";
 
 const STATES = { "+": "passing", "-": "failing", "~": "recovering" } as const;
 const A = "192.0.2.1";
@@ -9,12 +9,12 @@ const B6 = "2001:db8::2";
 const STANDBY = { priority: 1 };
 
 /** `seen` has one sign for each observer. The last character of a value names its server. */
-function at(value: string, seen: string, more: Partial<Candidate> = {}): Candidate {
+function at(value: string, seen: string, more: Partial<DnsCandidate> = {}): DnsCandidate {
   const findings = [...seen].map((sign, i) => ({ state: STATES[sign as "+"], detail: "", from: `region-${i}` }));
   return { value, server: value.slice(-1), priority: 0, drain: null, findings, ...more };
 }
 
-function wanted(published: readonly string[], ...candidates: Candidate[]): readonly string[] {
+function wanted(published: readonly string[], ...candidates: DnsCandidate[]): readonly string[] {
   return decide({ candidates, published, fallback: null, needed: 2, rival: null }).wanted;
 }
 

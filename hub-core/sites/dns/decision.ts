@@ -3,7 +3,7 @@ import { typeOf } from "../../services/declaration/dns-values.ts";
 import type { DnsAddress } from "./answers.ts";
 import type { Finding } from "./records.ts";
 
-export interface Candidate {
+export interface DnsCandidate {
   readonly value: string;
   /** The id of its cluster or hub. */
   readonly server: string;
@@ -17,7 +17,7 @@ export interface Candidate {
 }
 
 export interface Situation {
-  readonly candidates: readonly Candidate[];
+  readonly candidates: readonly DnsCandidate[];
   readonly published: readonly string[];
   readonly fallback: string | null;
   /** The number of observers that must agree. */
@@ -27,9 +27,9 @@ export interface Situation {
 }
 
 type Verdict = Pick<DnsAddress, "state" | "reason">;
-export type Judged = Candidate & Verdict;
+export type Judged = DnsCandidate & Verdict;
 
-export interface Decision {
+export interface DnsDecision {
   /** Sorted. It is empty only if nothing is published either. */
   readonly wanted: readonly string[];
   readonly addresses: readonly Judged[];
@@ -37,7 +37,7 @@ export interface Decision {
   readonly exception: string;
 }
 
-export function decide(situation: Situation): Decision {
+export function decide(situation: Situation): DnsDecision {
   const { candidates, published, rival } = situation;
   const addresses = candidates.map((each) => ({ ...each, ...verdictOf(each, situation) }));
   const [values, exception] = choose(addresses, situation);
@@ -50,7 +50,7 @@ export function decide(situation: Situation): Decision {
 }
 
 /** Explains the step from `before` to the wanted values. */
-export function reasonOf({ wanted, addresses, exception }: Decision, before: readonly string[]): string {
+export function reasonOf({ wanted, addresses, exception }: DnsDecision, before: readonly string[]): string {
   const changed = [
     ...before.filter((each) => !wanted.includes(each)),
     ...wanted.filter((each) => !before.includes(each)),
@@ -71,7 +71,7 @@ const isName = (value: string): boolean => typeOf(value) === "CNAME";
 const isOut = ({ state }: Verdict): boolean => state !== "up" && state !== "unconfirmed";
 const valuesOf = (addresses: readonly Judged[]): string[] => addresses.map(({ value }) => value);
 
-function verdictOf({ value, server, drain, findings }: Candidate, situation: Situation): Verdict {
+function verdictOf({ value, server, drain, findings }: DnsCandidate, situation: Situation): Verdict {
   const { candidates, published, needed } = situation;
   if (drain !== null) return { state: "drained", reason: drain };
   if (findings.length < needed) {

@@ -25,10 +25,10 @@ import { paceOf } from "./pace.ts";
 import { Probes } from "./probes.ts";
 import {
   DNS_SLOTS,
-  type DnsRecord,
   type Entrance,
   entranceRecord,
   type Flag,
+  type GossipedDnsRecord,
   type HostReport,
   MAX_NODE_ADDRESSES,
 } from "./records.ts";
@@ -95,7 +95,7 @@ export class Dns {
     this.#rollCall = new RollCall(hub.config.hub, hub.peers);
   }
 
-  changed(origin: HubId, key: string, body: DnsRecord | null): void {
+  changed(origin: HubId, key: string, body: GossipedDnsRecord | null): void {
     this.#isStale = true;
     if (key !== entranceRecord.key) return this.#reports.changed(origin, key, body);
     if (body?.kind === "entrance") this.#entrances.set(origin, body);

@@ -4,13 +4,13 @@ import { forCaller, inNamespace, LISTING, READ, URGENT_WRITE } from "../../hub/r
 import type { DnsAnswers, DnsRequest } from "./answers.ts";
 import type { DnsCall, DnsOutcome } from "./calls.ts";
 import { Dns } from "./dns.ts";
-import { DNS_RECORDS, type DnsRecord } from "./records.ts";
+import { DNS_RECORDS, type GossipedDnsRecord } from "./records.ts";
 
 declare module "../../base/machine/feature-types.ts" {
   interface FeatureTypes {
     dns: {
       state: Dns;
-      record: DnsRecord;
+      record: GossipedDnsRecord;
       request: DnsRequest;
       answers: DnsAnswers;
       /** Each one results in one `called-dns`. */

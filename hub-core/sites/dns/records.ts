@@ -92,4 +92,4 @@ export const entranceRecord = recordKind({
 });
 
 export const DNS_RECORDS = [dnsRecord, entranceRecord] as const;
-export type DnsRecord = RecordOf<(typeof DNS_RECORDS)[number]>;
+export type GossipedDnsRecord = RecordOf<(typeof DNS_RECORDS)[number]>;

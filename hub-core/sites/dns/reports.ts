@@ -8,9 +8,9 @@ import { slotKey } from "../../base/wire/record-kind.ts";
 import type { Host } from "../../hub/feature.ts";
 import {
   DNS_SLOTS,
-  type DnsRecord,
   dnsRecord,
   type Flag,
+  type GossipedDnsRecord,
   type HostReport,
   MAX_CHANGES,
   MAX_VALUES,
@@ -42,7 +42,7 @@ export class Reports {
     this.#registry = registry;
   }
 
-  changed(origin: HubId, key: string, body: DnsRecord | null): void {
+  changed(origin: HubId, key: string, body: GossipedDnsRecord | null): void {
     this.#byHost = null;
     if (body?.kind === "dns" && body.report)
       this.#all.set(`${origin} ${key}`, { origin, slot: body.slot, report: body.report });

@@ -11,11 +11,11 @@ import { hasRecords, isInZone } from "../../services/declaration/dns.ts";
 import { recordValue, targetOf } from "../../services/declaration/dns-values.ts";
 import { healthCheckOf } from "../../services/declaration/registrations.ts";
 import { exampleOf } from "../../services/declaration/service-hosts.ts";
-import type { Candidate } from "./decision.ts";
+import type { DnsCandidate } from "./decision.ts";
 import type { Probe } from "./probes.ts";
 import { type Entrance, type HostReport, MAX_VALUES } from "./records.ts";
 
-export interface Target extends Omit<Candidate, "findings"> {
+export interface Target extends Omit<DnsCandidate, "findings"> {
   readonly probe: Probe;
   /** When time alone changes `drain`. */
   readonly changesAt?: Millis | undefined;

@@ -4,7 +4,7 @@ import { isoTime } from "../../base/time/iso-time.ts";
 import type { HubId, Millis } from "../../base/types.ts";
 import { typeOf } from "../../services/declaration/dns-values.ts";
 import type { Clearance, DnsHost, ShownRecord } from "./answers.ts";
-import { areSame, type Decision, type Judged } from "./decision.ts";
+import { areSame, type DnsDecision, type Judged } from "./decision.ts";
 import type { Observers } from "./observers.ts";
 import type { HostReport } from "./records.ts";
 import { cachedFor } from "./reports.ts";
@@ -17,7 +17,7 @@ export interface HostState {
   readonly observers: Observers;
   /** The observers that cannot use the provider. */
   readonly faults: readonly { readonly hubId: HubId; readonly detail: string }[];
-  readonly decision: Decision;
+  readonly decision: DnsDecision;
 }
 
 const CUT_OFF = "this hub is cut off from most regions, so it changes nothing";

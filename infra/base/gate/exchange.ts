@@ -32,7 +32,7 @@ const THROTTLED: ReadonlySet<Priority> = new Set(["urgent", "write"]);
 /** A visitor's POST can be a write too, and an application may use the same codes. It does not use our problem types. */
 const SHED = new RegExp(`"type":"urn:mpreg:problem:(?:${SHED_CODES.join("|")})"`);
 
-export interface Call extends Pick<Ticket, "priority" | "flow"> {
+export interface GateCall extends Pick<Ticket, "priority" | "flow"> {
   readonly request: Head;
 }
 
@@ -61,7 +61,7 @@ export class Exchange implements ConnectionUser, MessageReceiver {
   isRequestComplete = false;
   /** True once the final (not an interim) response has started. */
   isAnswering = false;
-  readonly #call: Call;
+  readonly #call: GateCall;
   readonly #client: Socket;
   readonly #listener: ExchangeListener;
   readonly #since = performance.now();
@@ -87,7 +87,7 @@ export class Exchange implements ConnectionUser, MessageReceiver {
   #awaitsBody = false;
   #headTimer: NodeJS.Timeout | undefined;
 
-  constructor(call: Call, upstreams: readonly Upstream[], client: Socket, listener: ExchangeListener) {
+  constructor(call: GateCall, upstreams: readonly Upstream[], client: Socket, listener: ExchangeListener) {
     this.#call = call;
     this.#upstreams = upstreams;
     this.#client = client;

@@ -17,7 +17,7 @@ export interface RegionAddress {
   readonly token?: Access["token"] | undefined;
 }
 
-export interface Wanted {
+export interface ExpectedHealth {
   /** The expected build id in `GET /health`. Null accepts any build. */
   readonly build: string | null;
   /**
@@ -52,7 +52,7 @@ const CALL_TIMEOUT_MS = 5_000;
 const PAUSE_MS = 200;
 
 /** On timeout, throws an error that lists each hub's problem. */
-export async function awaitRegion(region: RegionAddress, wanted: Wanted, patience: Patience): Promise<void> {
+export async function awaitRegion(region: RegionAddress, wanted: ExpectedHealth, patience: Patience): Promise<void> {
   const { withinMs, progress, hopeless, signal } = patience;
   const deadline = Date.now() + withinMs;
   let told = -1;
@@ -73,7 +73,10 @@ export async function awaitRegion(region: RegionAddress, wanted: Wanted, patienc
 }
 
 /** The problem of each unhealthy hub. Empty if all are healthy. */
-export async function troubles({ url, hubs, token }: RegionAddress, wanted: Wanted): Promise<Map<string, string>> {
+export async function troubles(
+  { url, hubs, token }: RegionAddress,
+  wanted: ExpectedHealth,
+): Promise<Map<string, string>> {
   const found = await Promise.all(hubs.map(async (hub) => [hub, await troubleOf(url, hub, wanted, token)] as const));
   return new Map(found.filter((entry): entry is readonly [string, string] => entry[1] !== null));
 }
@@ -107,7 +110,7 @@ interface Health extends Partial<HubHealth> {
 async function troubleOf(
   url: string,
   hub: string,
-  { build, least }: Wanted,
+  { build, least }: ExpectedHealth,
   token: RegionAddress["token"],
 ): Promise<string | null> {
   let health: Health;

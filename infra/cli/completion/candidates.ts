@@ -5,12 +5,12 @@ import { defaultSubcommand, subcommandsOf } from "../help.ts";
 import { resolveTarget, type TargetOptions } from "../target.ts";
 import { FILES } from "./scripts.ts";
 
-export interface Candidate {
+export interface CompletionWord {
   readonly word: string;
   readonly description?: string;
 }
 
-type Candidates = readonly Candidate[] | typeof FILES;
+type Candidates = readonly CompletionWord[] | typeof FILES;
 
 /** The kinds of catalog names to complete, by flag or argument name. */
 const NOUNS: Readonly<Record<string, readonly Noun[]>> = {

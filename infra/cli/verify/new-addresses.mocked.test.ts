@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { type Report, verify } from "./verify.ts";
+import { type VerifyReport, verify } from "./verify.ts";
 
 vi.mock("node:timers/promises", () => ({ setTimeout: async () => {} }));
 
@@ -7,7 +7,7 @@ const HUBS = ["east", "west"].map((region) => ({ hub_id: `hub-${region}`, region
 const PAGE = (): Response => new Response("<title>Page not found</title>", { status: 404 });
 
 /** Verifies the upgrades of two regions. Each request takes 100 ms on a false clock, whose time `answer` gets. */
-async function verifyWith(answer: (url: URL, ms: number) => Response | false): Promise<[Report, number]> {
+async function verifyWith(answer: (url: URL, ms: number) => Response | false): Promise<[VerifyReport, number]> {
   vi.useFakeTimers({ toFake: ["Date"], now: 0 });
   onTestFinished(() => void vi.useRealTimers());
   let upgrades = 0;
@@ -30,7 +30,8 @@ async function verifyWith(answer: (url: URL, ms: number) => Response | false): P
   return [report, upgrades / 4];
 }
 
-const statuses = ({ checks }: Report): object => Object.fromEntries(checks.map(({ check, status }) => [check, status]));
+const statuses = ({ checks }: VerifyReport): object =>
+  Object.fromEntries(checks.map(({ check, status }) => [check, status]));
 const isToWest = ({ pathname }: URL): boolean => pathname.startsWith("/hubs/hub-west");
 const upgradeFails = ({ pathname }: URL, error: string): Response | false =>
   pathname.endsWith("/upgrade") && Response.json({ error });

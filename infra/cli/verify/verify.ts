@@ -51,7 +51,7 @@ export interface CheckResult {
   readonly took_ms: number;
 }
 
-export interface Report {
+export interface VerifyReport {
   readonly federation: string;
   readonly version: string;
   readonly edges: readonly string[];
@@ -69,7 +69,7 @@ export interface VerifyOptions extends AddressOptions {
   readonly onResult: (result: CheckResult) => void;
 }
 
-export async function verify(options: VerifyOptions): Promise<Report> {
+export async function verify(options: VerifyOptions): Promise<VerifyReport> {
   const { edges, only, onStart, onResult } = options;
   const startedAt = new Date();
   const addresses = new NewAddresses(options, () => onStart("addresses"));

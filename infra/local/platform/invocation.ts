@@ -28,18 +28,18 @@ let deepest = 2;
 const heap = new HeapWatch(Reflect.get(globalThis, "getV8Statistics"));
 
 /** A request is turned into text only when it is logged. */
-export type Call = string | Pick<Request, "method" | "url">;
+export type DescribedCall = string | Pick<Request, "method" | "url">;
 
 export class Invocation {
   readonly depth: number;
   readonly #node: string;
-  readonly #cause: Call;
+  readonly #cause: DescribedCall;
   readonly #subrequests = { fetch: 0, object: 0 };
   #connections = 0;
   #queue: Set<() => void> | null = null;
 
   /** `node` is a hub id or "edge". */
-  constructor(node: string, cause: Call, depth: number) {
+  constructor(node: string, cause: DescribedCall, depth: number) {
     this.#node = node;
     this.#cause = cause;
     this.depth = depth;
@@ -51,7 +51,7 @@ export class Invocation {
     this.#log("info", "platform_deepest_call", {});
   }
 
-  exceeded(limit: keyof typeof LIMITS | "user_agent", call: Call = this.#cause): void {
+  exceeded(limit: keyof typeof LIMITS | "user_agent", call: DescribedCall = this.#cause): void {
     const key = `${this.#node} ${limit}`;
     const now = Date.now();
     if (now - (loggedAt.get(key) ?? 0) < LOG_EVERY_MS) return;
@@ -60,7 +60,7 @@ export class Invocation {
   }
 
   /** Returns the depth at which the callee runs. Throws the platform's error if that is too deep. */
-  descend(call: Call): number {
+  descend(call: DescribedCall): number {
     this.#count("object", call);
     if (this.depth < LIMITS.call_depth) return this.depth + 1;
     this.exceeded("call_depth", call);
@@ -81,7 +81,7 @@ export class Invocation {
     }
   }
 
-  #count(kind: keyof typeof FREE_SUBREQUESTS, call: Call): void {
+  #count(kind: keyof typeof FREE_SUBREQUESTS, call: DescribedCall): void {
     const made = this.#subrequests;
     made[kind] += 1;
     if (isFreePlan() ? made[kind] <= FREE_SUBREQUESTS[kind] : made.fetch + made.object <= LIMITS.subrequests) return;
@@ -122,7 +122,7 @@ export function currentInvocation(): Invocation {
 }
 
 /** Omits credentials and the query, which may contain secrets. */
-function describe(call: Call): string {
+function describe(call: DescribedCall): string {
   if (typeof call === "string") return call;
   const url = URL.parse(call.url);
   return `${call.method} ${url ? url.origin + url.pathname : "(invalid URL)"}`;

@@ -1,7 +1,7 @@
 /** Applies the limits to a Durable Object class, and defers its code updates. */
 import { DurableObject } from "cloudflare:workers";
 import { limitSpending, releaseAlarm } from "./conditions.ts";
-import { type Call, currentInvocation, Invocation, type Scope, scopes } from "./invocation.ts";
+import { currentInvocation, type DescribedCall, Invocation, type Scope, scopes } from "./invocation.ts";
 import { enforcementOf, LIMITS } from "./limits.ts";
 import { type Bindings, depthOf, type Invokable, limitBindings } from "./outgoing.ts";
 import { RequestRate } from "./request-rate.ts";
@@ -80,7 +80,7 @@ export function limitObject(Current: ObjectClass, Previous: ObjectClass): Object
       return this.#run(new Invocation(this.#name, method, this.#scope.invocation.depth), method, args);
     }
 
-    async #request<T>(call: Call, depth: number, method: string, args: unknown[]): Promise<T> {
+    async #request<T>(call: DescribedCall, depth: number, method: string, args: unknown[]): Promise<T> {
       const invocation = new Invocation(this.#name, call, depth);
       const delayMs = this.#rate.admit(Date.now());
       if (delayMs !== 0) invocation.exceeded("object_requests_per_second");

@@ -2,7 +2,7 @@
 import type { Decision } from "../../../client/typed.ts";
 import { Random } from "../../../hub-core/base/random.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
-import type { Probe, Report } from "../../../infra/agent/probe.ts";
+import type { HeartbeatBody, Probe } from "../../../infra/agent/probe.ts";
 import { issueToken } from "../../../infra/base/runtime/tokens.ts";
 import { SHORT_LIVED } from "../../../infra/deploy/bill/isolate-models.ts";
 import { sleep } from "../../../lib/waits.ts";
@@ -79,7 +79,7 @@ async function runAgent(loop: Loop, copy: number, url: string): Promise<never> {
   const { clusterId, registration, services, intervalMs, ttlMs } = loop.clusterFile(copy, url);
   const region = nearestRegion(scheduler.owner.place);
   await callApi(FEDERATION, "/api/clusters", registration, { region });
-  for (let told: Report | undefined, toldAt = 0; ; await sleep(intervalMs)) {
+  for (let told: HeartbeatBody | undefined, toldAt = 0; ; await sleep(intervalMs)) {
     const healthy = !loop.isDead(copy);
     const probes = services.map(({ name, capacity }): Probe => {
       const load = loadIn(healthy ? loop.healthPage(copy, name === NEIGHBOUR) : "", capacity);

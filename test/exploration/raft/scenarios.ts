@@ -12,7 +12,7 @@ export interface Scenario {
   readonly proposals: number;
   /** Which replica proposes the commands. A proposing follower also receives acknowledgements. */
   readonly proposer: "leader" | "follower";
-  readonly change: Change;
+  readonly change: MembershipStep;
   /** Maximum number of restarts from storage. */
   readonly crashes: number;
   readonly duplicates: number;
@@ -39,7 +39,7 @@ export interface Start {
 }
 
 /** The membership change: add and promote a learner, remove the third voter, or remove all but the first. */
-export type Change = "none" | "add" | "remove" | "shrink";
+export type MembershipStep = "none" | "add" | "remove" | "shrink";
 
 export const AS_THEY_ARE: readonly Renaming[] = [[0, 1, 2, 3]];
 /**

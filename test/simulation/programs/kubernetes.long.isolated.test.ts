@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { type Settings, settingsOf } from "../../../addons/kubernetes/annotations.ts";
 import { edgeCall } from "../../../addons/kubernetes/controller.ts";
 import type { Service } from "../../../addons/kubernetes/objects.ts";
-import { type EdgeCall, ServiceCluster, type Wanted } from "../../../addons/kubernetes/service-cluster.ts";
+import { type EdgeCall, ServiceCluster, type WantedCluster } from "../../../addons/kubernetes/service-cluster.ts";
 import { sleep } from "../../../lib/waits.ts";
 import { realHubs } from "../hub-kind.ts";
 import { federation } from "../topology.ts";
@@ -13,7 +13,7 @@ import { onVirtualTime } from "./run.ts";
 const PATH = "/api/clusters/c";
 const SETTLE_MS = 20_000;
 
-function wanted(version = "1", drain = false): Wanted {
+function wanted(version = "1", drain = false): WantedCluster {
   const metadata = { name: "s", annotations: { "mpreg.dev/service": "s", "mpreg.dev/drain": String(drain) } };
   const settings = settingsOf({ metadata, spec: { ports: [{ port: 80 }] } } as unknown as Service) as Settings;
   const offer = { endpoints: [{ url: "tcp://s.example:1" }], services: [{ name: "s", version }] };
@@ -24,7 +24,7 @@ interface Scene {
   /** An operator's call. */
   readonly call: EdgeCall;
   readonly world: World;
-  start(state: Wanted | null): Promise<{ readonly cluster: ServiceCluster; stop(): void }>;
+  start(state: WantedCluster | null): Promise<{ readonly cluster: ServiceCluster; stop(): void }>;
   /** The cluster, or the error, after the replicas have had time to act. */
   settled(): Promise<unknown>;
 }

@@ -6,7 +6,7 @@ import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { Progress } from "../../../hub-core/base/wire/progress.ts";
 
 /** When a hub has given an answer. Passing the answer on does not change this. */
-export interface Stamp {
+export interface AnswerStamp {
   /** The start of the call, by the clock of the isolate that made it. */
   readonly askedAt: Millis;
   readonly progress?: Progress | undefined;
@@ -23,7 +23,7 @@ export const VALUES_LAG_MS: DurationMs = LAG_MS - 45_000;
 const WITNESSED_MS: DurationMs = 60_000;
 
 /** The time from `held` to `next`, by the clock that shows less. It is negative unless `next` is known not to be older. */
-export function timeBetween(held: Stamp, next: Stamp, now: Millis): DurationMs {
+export function timeBetween(held: AnswerStamp, next: AnswerStamp, now: Millis): DurationMs {
   const byHubs = byHubsOf(held, next);
   // A higher revision confirms the hubs' clock, so the isolates' clocks are not needed.
   if (byHubs !== null && byHubs > 0 && (leadOf(held.progress, next.progress) ?? 0) > 0) return byHubs;
@@ -33,7 +33,7 @@ export function timeBetween(held: Stamp, next: Stamp, now: Millis): DurationMs {
 }
 
 /** Whether a hub's own answer wins although it knows less than `held`, because no current hub lags that long. */
-export function outlasts(answer: Stamp, held: Stamp, lagMs: DurationMs = LAG_MS): boolean {
+export function outlasts(answer: AnswerStamp, held: AnswerStamp, lagMs: DurationMs = LAG_MS): boolean {
   const byIsolates = answer.askedAt - held.askedAt;
   const byHubs = byHubsOf(held, answer);
   if (answer.progress?.is_current === false) return false;
@@ -53,7 +53,7 @@ export function leadOf(held: Progress | undefined, next: Progress | undefined): 
   return next?.log && held?.log?.id === next.log.id ? next.log.revision - held.log.revision : null;
 }
 
-function byHubsOf(held: Stamp, next: Stamp): DurationMs | null {
+function byHubsOf(held: AnswerStamp, next: AnswerStamp): DurationMs | null {
   const from = held.progress?.at;
   const to = next.progress?.at;
   return from === undefined || to === undefined ? null : to - from;

@@ -11,7 +11,7 @@ import type { Caller, RequestKind, RequestOf } from "../../../hub-core/hub/index
 import type { PrivateNetworks } from "../../../lib/proxy/private-networks.ts";
 import type { Telemetry } from "../../base/telemetry/index.ts";
 import type { Handover, Handovers } from "./handover.ts";
-import type { Asked, Hubs } from "./hubs.ts";
+import type { Hubs, ReplyFromHub } from "./hubs.ts";
 import type { OtherRegions } from "./other-regions.ts";
 import type { Pace } from "./pace.ts";
 
@@ -58,7 +58,11 @@ export interface SessionAccess {
   /** Gives the request up, so that the client repeats it over HTTP. */
   useHttp(): Refusal;
   /** Asks the session's hub at once. Returns null if the request has to go through the usual failover from the start. */
-  askOwnHub<K extends RequestKind>(group: GroupId, request: RequestOf<K>, caller: Caller): Promise<Asked<K>> | null;
+  askOwnHub<K extends RequestKind>(
+    group: GroupId,
+    request: RequestOf<K>,
+    caller: Caller,
+  ): Promise<ReplyFromHub<K>> | null;
 }
 
 /** The parts of a request that checks and operations read. It is also what another region receives if they forward it. */

@@ -7,7 +7,7 @@ import { type Refusal, type Reply, refused } from "../../../hub-core/base/proble
 import type { ClusterId, DurationMs, HubId } from "../../../hub-core/base/types.ts";
 import type { HubContext } from "./context.ts";
 import { reading } from "./forward.ts";
-import type { Asked } from "./hubs.ts";
+import type { ReplyFromHub } from "./hubs.ts";
 import { isGone, membersElsewhere } from "./members.ts";
 import { hasCode, outcomeOf } from "./outcome.ts";
 import type { Round } from "./round.ts";
@@ -23,7 +23,7 @@ export function checkDenial({ c, question, options, final }: Round, reply: Reply
   const clusterId = question.clusterId;
   const denier = final.asked.hubId;
   const { hosted } = c.env.deployment;
-  const askOwner = async (others: readonly Asked<"cluster-get">[]): Promise<Reply | null> => {
+  const askOwner = async (others: readonly ReplyFromHub<"cluster-get">[]): Promise<Reply | null> => {
     for (const other of others) {
       const owner = ownerIn(other);
       if (owner === null || owner === denier) continue;
@@ -64,7 +64,7 @@ async function askOtherRegions(
   clusterId: ClusterId,
   denier: HubId,
   targets: readonly HubId[],
-): Promise<Asked<"cluster-get">[]> {
+): Promise<ReplyFromHub<"cluster-get">[]> {
   const hubs = new Set(targets.filter((hub) => !c.env.deployment.hosted.includes(hub)));
   for await (const hub of membersElsewhere(c.env.deployment, c.env.hubs)) hubs.add(hub);
   const options = { instead: reading(c, `/api/clusters/${encodeURIComponent(clusterId)}`), withinMs: ELSEWHERE_MS };
@@ -73,18 +73,22 @@ async function askOtherRegions(
 }
 
 /** A lean hub gets registrations only from a full one. */
-function askOthers({ env }: HubContext, clusterId: ClusterId, denier: HubId): Promise<Asked<"cluster-get">[]> {
+function askOthers({ env }: HubContext, clusterId: ClusterId, denier: HubId): Promise<ReplyFromHub<"cluster-get">[]> {
   const { hubs, deployment } = env;
   const others = hubs.candidates.filter((hub) => hub !== denier && !deployment.lean.has(hub));
   return Promise.all(others.map((hub) => hubs.askAt<"cluster-get">(hub, { kind: "cluster-get", clusterId })));
 }
 
-function ownerIn({ reply }: Asked<"cluster-get">): HubId | null {
+function ownerIn({ reply }: ReplyFromHub<"cluster-get">): HubId | null {
   return reply.ok ? reply.value.hub_id : redirectOf(reply);
 }
 
 /** A hub that has failed may never return, and an instance registers again only after a 404. */
-async function withoutGone(c: HubContext, denier: HubId, hubs: readonly Asked[]): Promise<readonly Asked[]> {
+async function withoutGone(
+  c: HubContext,
+  denier: HubId,
+  hubs: readonly ReplyFromHub[],
+): Promise<readonly ReplyFromHub[]> {
   const instead = reading(c, "/api/registry/status");
   const { reply } = await sendTo<"registry-status">(c, denier, { kind: "registry-status" }, { instead });
   if (!reply.ok) return hubs;

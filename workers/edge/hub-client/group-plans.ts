@@ -6,7 +6,7 @@ import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import { type Request as HubRequest, isRevocation } from "../../../hub-core/hub/index.ts";
 import { sleep } from "../../../lib/waits.ts";
 import type { HubAccess } from "./context.ts";
-import type { Asked } from "./hubs.ts";
+import type { ReplyFromHub } from "./hubs.ts";
 import { groupUnknown, hostedMembers, membersElsewhere, membersOf, unlessRemoved } from "./members.ts";
 import { hasCode, isIncomplete, outcomeOf } from "./outcome.ts";
 import { agreementWithin } from "./patience.ts";
@@ -48,7 +48,7 @@ export function membersHere(group: GroupId): Plan {
 }
 
 /** `known` is the reply of a member that has already been asked. */
-export function inGroup(group?: GroupId, known?: Asked): Plan {
+export function inGroup(group?: GroupId, known?: ReplyFromHub): Plan {
   const groupOf = ({ question }: Round): GroupId => group ?? (("group" in question && question.group) || GLOBAL_GROUP);
   return {
     attempts(round) {
@@ -74,7 +74,7 @@ export function changesRevocation(question: HubRequest): boolean {
 
 interface Details {
   readonly passOn?: ErrorCode | undefined;
-  readonly known?: Asked | undefined;
+  readonly known?: ReplyFromHub | undefined;
   /** Delays the reply of a hub that has accepted a revocation. Another region's edge does that for its own hubs. */
   readonly delayMs?: DurationMs;
 }
@@ -84,7 +84,7 @@ async function* oneByOne(round: Round, order: Order, { passOn, known, delayMs = 
   const { federation, hosted } = c.env.deployment;
   const withinMs = (round.options.withinMs ?? agreementWithin(federation.settings.consensus)) + delayMs;
   const isFinal = (reply: Reply): boolean => outcomeOf(reply) === "answer" && !hasCode(reply, passOn);
-  const delayed = (asked: Asked): Asked | Promise<Asked> => {
+  const delayed = (asked: ReplyFromHub): ReplyFromHub | Promise<ReplyFromHub> => {
     if (delayMs === 0 || !asked.reply.ok || !hosted.includes(asked.hubId)) return asked;
     c.env.renewCopies?.();
     return sleep(delayMs).then(() => asked);

@@ -18,7 +18,7 @@ import type { Pace } from "./pace.ts";
 /** The rules of the requests import most of a hub's code, and an edge needs them only under overload. */
 const withRules = onDemand(async () => (await import("../../../hub-core/features.ts")).REQUESTS);
 
-export interface Asked<K extends RequestKind = RequestKind> {
+export interface ReplyFromHub<K extends RequestKind = RequestKind> {
   readonly hubId: HubId;
   readonly reply: ReplyTo<K>;
 }
@@ -30,7 +30,7 @@ interface Tried<K extends RequestKind> {
 }
 
 /** Collects the attempts of one write that got no result. Any of them may have been applied, or may be applied later. */
-export type Doubts = Asked[];
+export type Doubts = ReplyFromHub[];
 
 /** The replies to one request, by hub. Null means that the hub was silent. */
 type Replies<K extends RequestKind> = Map<HubId, ReplyTo<K> | null>;
@@ -90,13 +90,17 @@ export class Hubs {
    * Returns the reply of the first hub that is synced and has neither left nor started draining. Falls back to an
    * unsynced hub, then to any hub that replied, and finally to 503 `hub_unreachable`. It asks no hub twice.
    */
-  async ask<K extends RequestKind>(request: RequestOf<K>, withinMs?: DurationMs, doubts?: Doubts): Promise<Asked<K>> {
+  async ask<K extends RequestKind>(
+    request: RequestOf<K>,
+    withinMs?: DurationMs,
+    doubts?: Doubts,
+  ): Promise<ReplyFromHub<K>> {
     const { candidates, lean } = this.#o;
     // The first candidate keeps its place, because it may own the cluster.
     const isLast = (hub: HubId): boolean => hub !== candidates[0] && lean?.has(hub) === true;
     const replies: Replies<K> = new Map();
     let hasLeanRefused = false;
-    let fallback: Asked<K> | null = null;
+    let fallback: ReplyFromHub<K> | null = null;
     for (const candidate of lean?.size ? candidates.toSorted((a, b) => +isLast(a) - +isLast(b)) : candidates) {
       // All lean hubs depend on the same full ones.
       if (hasLeanRefused && isLast(candidate)) break;
@@ -114,13 +118,13 @@ export class Hubs {
     request: RequestOf<K>,
     withinMs?: DurationMs,
     doubts?: Doubts,
-  ): Promise<Asked<K>> {
+  ): Promise<ReplyFromHub<K>> {
     const { hubId, reply } = await this.#ask<K>(at, request, withinMs, doubts);
     return { hubId, reply: reply ?? unreachable([hubId], this.#limit) };
   }
 
   /** Asks all candidates in parallel and omits those that do not reply. */
-  async askEach<K extends RequestKind>(request: RequestOf<K>): Promise<Asked<K>[]> {
+  async askEach<K extends RequestKind>(request: RequestOf<K>): Promise<ReplyFromHub<K>[]> {
     const asked = await Promise.all(
       this.#o.candidates.map(async (hubId) => ({
         hubId,

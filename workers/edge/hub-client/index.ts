@@ -10,7 +10,7 @@ export { among, GLOBAL_HERE, GROUP, inGroup, membersHere } from "./group-plans.t
 export { FROM_CLIENT, type Handover, Handovers, isForwarded } from "./handover.ts";
 export { HubLoad } from "./hub-load.ts";
 export { namespaceStubs, onBehalfOf, type StubOf } from "./hub-stub.ts";
-export { type Asked, Hubs } from "./hubs.ts";
+export { Hubs, type ReplyFromHub } from "./hubs.ts";
 export { locateHub } from "./locate-hub.ts";
 export {
   broadestFirst,

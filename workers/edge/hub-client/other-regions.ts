@@ -5,7 +5,7 @@ import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts"
 import type { HubContext } from "./context.ts";
 import { Detour } from "./detour.ts";
 import { reading, relay } from "./forward.ts";
-import type { Asked } from "./hubs.ts";
+import type { ReplyFromHub } from "./hubs.ts";
 import { membersElsewhere } from "./members.ts";
 import { hasCode, isIncomplete, outcomeOf } from "./outcome.ts";
 import type { Attempt, Round } from "./round.ts";
@@ -72,7 +72,7 @@ export class OtherRegions {
     return counted;
   }
 
-  async #send(hub: HubId, { c, question, effect, options }: Round): Promise<Asked> {
+  async #send(hub: HubId, { c, question, effect, options }: Round): Promise<ReplyFromHub> {
     // After a heartbeat to a dead region, its sender could not get the 404 that makes it register again.
     const mustBeThere = effect === "write-once" || question.kind === "cluster-heartbeat";
     const absent = mustBeThere ? await absenceOf(c, hub) : null;
@@ -101,7 +101,7 @@ export class OtherRegions {
 }
 
 /** Tries the hub's edge with a read, because silence after a `write-once` itself would forbid every further attempt. */
-async function absenceOf(c: HubContext, hubId: HubId): Promise<Asked | null> {
+async function absenceOf(c: HubContext, hubId: HubId): Promise<ReplyFromHub | null> {
   const reply = await relay(c, hubId, 0, { withinMs: WITHIN_MS, instead: reading(c, "/health") });
   if (reply.ok || reply.problem.code !== "region_unreachable") return null;
   const { status, code, detail, extra } = reply.problem;

@@ -5,7 +5,7 @@ import type { Request as HubRequest } from "../../../hub-core/hub/index.ts";
 import { within } from "../../../lib/waits.ts";
 import type { HubContext } from "./context.ts";
 import type { ForwardOptions } from "./forward.ts";
-import type { Asked } from "./hubs.ts";
+import type { ReplyFromHub } from "./hubs.ts";
 import { type Outcome, outcomeOf } from "./outcome.ts";
 import { answeredBy } from "./send.ts";
 
@@ -38,7 +38,7 @@ export interface Attempt {
   readonly hub?: HubId;
   /** Whether the client may get the reply although it is not final. */
   readonly isFallback?: true;
-  readonly asked: Promise<Asked>;
+  readonly asked: Promise<ReplyFromHub>;
   isFinal(reply: Reply): boolean;
   /** The next attempt starts after this time, while this one stays open. */
   readonly hedgeAfterMs?: DurationMs | undefined;
@@ -53,10 +53,10 @@ export class Round<Question = HubRequest> {
   readonly mayBePartial: boolean;
   readonly attempts: Attempt[] = [];
   /** The replies that were not final, in the order of their arrival. */
-  readonly failures: Asked[] = [];
+  readonly failures: ReplyFromHub[] = [];
   /** The attempts that have no reply yet. */
   readonly open = new Set<Attempt>();
-  final: { readonly attempt: Attempt; readonly asked: Asked } | null = null;
+  final: { readonly attempt: Attempt; readonly asked: ReplyFromHub } | null = null;
 
   constructor(c: HubContext, question: Question, effect: Effect, options: ForwardOptions, mayBePartial = false) {
     this.c = c;
@@ -81,7 +81,7 @@ export class Round<Question = HubRequest> {
   }
 
   /** Returns the first failure that has one of the outcomes. */
-  failedWith(...outcomes: readonly Outcome[]): Asked | undefined {
+  failedWith(...outcomes: readonly Outcome[]): ReplyFromHub | undefined {
     return this.failures.find(({ reply }) => outcomes.includes(outcomeOf(reply)));
   }
 

@@ -8,7 +8,7 @@ import { sleep } from "../../../lib/waits.ts";
 import { logShed } from "../../base/shed.ts";
 import type { HubContext } from "./context.ts";
 import { type ForwardOptions, MAX_REDIRECTS, relay, unsettled } from "./forward.ts";
-import type { Asked, Hubs } from "./hubs.ts";
+import type { Hubs, ReplyFromHub } from "./hubs.ts";
 import { hasCode, mayBeApplied } from "./outcome.ts";
 import { DECISION_MS } from "./patience.ts";
 
@@ -52,7 +52,7 @@ export async function sendHere<K extends RequestKind>(
   c: HubContext,
   question: RequestOf<K>,
   options: ForwardOptions,
-): Promise<Asked<K>> {
+): Promise<ReplyFromHub<K>> {
   const first = await ownerFirst(c.env.hubs, question).ask(question, options.withinMs, options.doubts);
   const asked = await followed(c, question, first, options);
   rememberOwner(question, asked);
@@ -65,13 +65,13 @@ export async function sendTo<K extends RequestKind>(
   hub: HubId,
   question: RequestOf<K>,
   options: ForwardOptions = {},
-): Promise<Asked<K>> {
+): Promise<ReplyFromHub<K>> {
   const { hubs, deployment, handover } = c.env;
   if (!deployment.hosted.includes(hub)) return sendElsewhere(c, hub, handover.redirects, options);
   return followed(c, question, await hubs.askAt(hub, question, options.withinMs, options.doubts), options);
 }
 
-export function answeredBy<K extends RequestKind>(c: HubContext, { hubId, reply }: Asked<K>): ReplyTo<K> {
+export function answeredBy<K extends RequestKind>(c: HubContext, { hubId, reply }: ReplyFromHub<K>): ReplyTo<K> {
   c.header(HUB_HEADER, hubId);
   if (!reply.ok && isShed(reply)) {
     logShed(reply.problem);
@@ -84,9 +84,9 @@ export function answeredBy<K extends RequestKind>(c: HubContext, { hubId, reply 
 export async function followed<K extends RequestKind>(
   c: HubContext,
   question: RequestOf<K>,
-  first: Asked<K>,
+  first: ReplyFromHub<K>,
   options: ForwardOptions,
-): Promise<Asked<K>> {
+): Promise<ReplyFromHub<K>> {
   const { hubs, deployment, handover } = c.env;
   let asked = first;
   // A vote is cast for one specific hub, so it is never redirected.
@@ -112,7 +112,7 @@ async function decideWithoutOwner<K extends RequestKind>(
   question: RequestOf<K>,
   failure: Reply,
   { withinMs, doubts }: ForwardOptions,
-): Promise<Asked<K> | null> {
+): Promise<ReplyFromHub<K> | null> {
   const mayStillArrive = !hasMissedOwner(failure);
   // A stopping instance retries by itself, and its timeout can be shorter than the wait below.
   if (mayStillArrive && (caller.role === "agent" || Object.hasOwn(question, "ifRegistration"))) return null;
@@ -131,7 +131,7 @@ function hasMissedOwner(reply: Reply): boolean {
 }
 
 /** A redirect to a hub that has just left is worth a retry, because the record of its successor is on the way. */
-function markLeftOwner<K extends RequestKind>(asked: Asked<K>): Asked<K> {
+function markLeftOwner<K extends RequestKind>(asked: ReplyFromHub<K>): ReplyFromHub<K> {
   const { hubId, reply } = asked;
   if (reply.ok || reply.problem.code !== "hub_left") return asked;
   const { status, code, detail, extra } = reply.problem;
@@ -160,7 +160,7 @@ async function sendElsewhere<K extends RequestKind>(
   hub: HubId,
   redirects: number,
   options: ForwardOptions,
-): Promise<Asked<K>> {
+): Promise<ReplyFromHub<K>> {
   const reply = await relay<AnswerTo<K>>(c, hub, redirects, options);
   if (mayBeApplied(reply)) options.doubts?.push({ hubId: hub, reply });
   // `hub_unknown` would mislead the client, which never named the redirect target.
@@ -189,7 +189,7 @@ function ownerFirst(hubs: Hubs, question: HubRequest): Hubs {
   return hubs.among([owner, ...hubs.candidates.filter((hub) => hub !== owner)]);
 }
 
-function rememberOwner(question: HubRequest, { hubId, reply }: Asked): void {
+function rememberOwner(question: HubRequest, { hubId, reply }: ReplyFromHub): void {
   if (question.kind !== "cluster-heartbeat") return;
   if (owners.size >= MAX_OWNERS) owners.clear();
   if (reply.ok) owners.set(question.clusterId, hubId);

@@ -12,7 +12,7 @@ import {
 import { type Caller, type ReplyTo, TOKEN_REVOKED } from "../../../hub-core/hub/index.ts";
 import type { Awaitable } from "../../base/awaitable.ts";
 import { refusePartial } from "../hub-client/index.ts";
-import type { Held, HubClient, HubSync, MirrorDecision, Verdict } from "../replica/index.ts";
+import type { Held, HubClient, HubSync, MirrorDecision, RevocationVerdict } from "../replica/index.ts";
 import type { EdgePaths } from "./edge-paths.ts";
 import type { FeatureState } from "./feature-state.ts";
 import { OwnWrites } from "./own-writes.ts";
@@ -46,7 +46,7 @@ export class EdgeRouter {
     return this.#sync.decision(client, asked, caller, (verdict) => this.#fromMirror(asked, verdict, Date.now()));
   }
 
-  #fromMirror(asked: RouteQuestion, verdict: Verdict, at: Millis): Decided | null {
+  #fromMirror(asked: RouteQuestion, verdict: RevocationVerdict, at: Millis): Decided | null {
     const { held, answersAlone, reports } = this.#sync;
     const rules = this.#feature?.rules;
     if (held === null) return null;

@@ -2,7 +2,7 @@
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { Progress } from "../../../hub-core/base/wire/progress.ts";
 import { Mirror, type MirrorAnswer, toUnitedMirror } from "../../../hub-core/catalog/mirror/index.ts";
-import type { Stamp } from "../../base/following/order.ts";
+import type { AnswerStamp } from "../../base/following/order.ts";
 import type { Flag } from "./held-flags.ts";
 import type { Origin } from "./held-revocations.ts";
 import { fromJson, type JsonAnswer, toJson } from "./json-answer.ts";
@@ -44,7 +44,7 @@ const SKEW_MS: DurationMs = 1_000;
 /** The age of a copy whose time lies in the future. It only has to count as outdated. */
 const UNKNOWN_AGE_MS: DurationMs = 300_000;
 
-export function stampOf({ asked_at: askedAt, progress, answer }: Copy): Stamp {
+export function stampOf({ asked_at: askedAt, progress, answer }: Copy): AnswerStamp {
   return { askedAt, progress: progress ?? answer.progress };
 }
 

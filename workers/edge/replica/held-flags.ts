@@ -4,7 +4,7 @@ import { STRONG } from "../../../hub-core/base/flags.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { afterRead, displacedBy, greaterUse, MAX_FLAGS, REGULAR_READS, type Use } from "./flag-places.ts";
 import type { SyncAnswer } from "./json-answer.ts";
-import type { Wanted } from "./reports.ts";
+import type { SyncNeeds } from "./reports.ts";
 import { type SentFlag, Surroundings } from "./surroundings.ts";
 
 /** The rest of a minute is for the client's own copy of a flag. */
@@ -31,7 +31,7 @@ export interface Flag extends Use {
 }
 
 interface FlagsUpdate {
-  readonly wanted: Pick<Wanted, "flags" | "awaitedFlags">;
+  readonly wanted: Pick<SyncNeeds, "flags" | "awaitedFlags">;
   /** A hub that `isBehind` an earlier one only fills in missing values. */
   apply(answer: SyncAnswer, isBehind: boolean): void;
 }

@@ -2,7 +2,7 @@
 import { REVOCATION_LEASE_MS } from "../../../hub-core/base/time/edge-pace.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import { type AnswerTo, type Caller, Revocations } from "../../../hub-core/hub/index.ts";
-import { LAG_MS, leadOf, outlasts, type Stamp, timeBetween } from "../../base/following/order.ts";
+import { type AnswerStamp, LAG_MS, leadOf, outlasts, timeBetween } from "../../base/following/order.ts";
 
 /**
  * - `valid`, `revoked`: the edge may answer alone.
@@ -10,7 +10,7 @@ import { LAG_MS, leadOf, outlasts, type Stamp, timeBetween } from "../../base/fo
  * - `named`: a revocation names the token, but the hub has granted no lease. It is refused unless a hub accepts it.
  * - `unknown`: only a hub can tell.
  */
-export type Verdict = "valid" | "revoked" | "unnamed" | "named" | "unknown";
+export type RevocationVerdict = "valid" | "revoked" | "unnamed" | "named" | "unknown";
 
 type Answer = Pick<AnswerTo<"edge-sync">, "revoked" | "leased" | "progress">;
 type Keys = NonNullable<Answer["revoked"]>;
@@ -22,7 +22,7 @@ interface List {
 }
 
 /** The answer that knew the most. */
-export interface Origin extends Stamp {
+export interface Origin extends AnswerStamp {
   readonly hub: HubId;
 }
 
@@ -60,7 +60,7 @@ export class HeldRevocations {
   }
 
   /** Ignores the age of the list, because an edge that has tried in vain to renew it goes on answering. */
-  verdict(caller: Caller, now: Millis): Verdict {
+  verdict(caller: Caller, now: Millis): RevocationVerdict {
     if (!isRevocable(caller)) return "valid";
     if (this.#list === null) return "unknown";
     const isNamed = this.#list.revocations.refusal(caller, now) !== null;
@@ -89,11 +89,11 @@ export class HeldRevocations {
   }
 
   /** Whether an earlier answer provably had later global keys, and a hub's own answer has not outlasted it by `lagMs`. */
-  isAheadOf(next: Stamp, lagMs: DurationMs): boolean {
+  isAheadOf(next: AnswerStamp, lagMs: DurationMs): boolean {
     return (this.#leadOf(next) ?? 0) < 0 && !this.#isOutlastedBy(next, lagMs);
   }
 
-  isAheadOfCopy(next: Stamp, lagMs: DurationMs): boolean {
+  isAheadOfCopy(next: AnswerStamp, lagMs: DurationMs): boolean {
     return (this.#leadOf(next) ?? 0) < 0 && !this.#isOutlastedByCopy(next, lagMs);
   }
 
@@ -148,16 +148,16 @@ export class HeldRevocations {
       this.#list = { keys: all, revocations: Revocations.from(all) };
   }
 
-  #leadOf({ progress }: Pick<Stamp, "progress">): number | null {
+  #leadOf({ progress }: Pick<AnswerStamp, "progress">): number | null {
     return leadOf(this.#origin?.progress, progress);
   }
 
-  #isOutlastedBy(answer: Stamp, lagMs?: DurationMs): boolean {
+  #isOutlastedBy(answer: AnswerStamp, lagMs?: DurationMs): boolean {
     return outlasts(answer, this.#origin ?? { askedAt: 0 }, lagMs);
   }
 
   /** A copy may be of any age, so both clocks must show the whole time. Copies of 0.5.0 have only one. */
-  #isOutlastedByCopy(copy: Stamp, lagMs: DurationMs): boolean {
+  #isOutlastedByCopy(copy: AnswerStamp, lagMs: DurationMs): boolean {
     const held = this.#origin;
     if (held?.progress?.at === undefined || copy.progress?.at === undefined) return false;
     return timeBetween(held, copy, Date.now()) >= lagMs && outlasts(copy, held, lagMs);

@@ -21,7 +21,7 @@ import { type CopyOptions, EdgeCopies } from "./edge-copies.ts";
 import type { FollowedCatalog } from "./followed-catalog.ts";
 import type { Held } from "./held-catalog.ts";
 import { type FlagValue, MAX_FLAG_AGE_MS } from "./held-flags.ts";
-import { isRevocable, type Verdict } from "./held-revocations.ts";
+import { isRevocable, type RevocationVerdict } from "./held-revocations.ts";
 import { HubContact } from "./hub-contact.ts";
 import { LeaseRenewal } from "./lease-renewal.ts";
 import { PacedPolicy } from "./paced-policy.ts";
@@ -69,13 +69,13 @@ export interface MirrorDecision {
 export interface CheckedMirror {
   /** Null if the caller has to ask a hub instead. */
   readonly held: Held | null;
-  readonly verdict: Verdict;
+  readonly verdict: RevocationVerdict;
 }
 
 interface CheckedFlag {
   /** The last known value. With null or `needsHub`, the caller asks a hub. */
   readonly held: (FlagValue & { readonly needsHub: boolean }) | null;
-  readonly verdict: Verdict;
+  readonly verdict: RevocationVerdict;
 }
 
 export class HubSync {
@@ -123,7 +123,7 @@ export class HubSync {
     client: HubClient,
     { service, maxAgeMs }: RouteQuestion,
     caller: Caller,
-    decide: (verdict: Verdict) => Made | null,
+    decide: (verdict: RevocationVerdict) => Made | null,
   ): Awaitable<Made | null> {
     const decideNow = (): Made | null => decide(this.lastVerdict(caller));
     const refreshing = this.#refresh(client, maxAgeMs, this.#need(service));
@@ -243,7 +243,7 @@ export class HubSync {
   }
 
   /** Checks a token against the revocations of the last sync, however old that is. */
-  lastVerdict(caller: Caller): Verdict {
+  lastVerdict(caller: Caller): RevocationVerdict {
     const verdict = this.#replica.revoked.verdict(caller, Date.now());
     return verdict === "unnamed" && this.isCrowded ? "valid" : verdict;
   }

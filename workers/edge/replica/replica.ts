@@ -5,18 +5,25 @@ import type { Progress } from "../../../hub-core/base/wire/progress.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { MAX_LEAD, toStoredMirror } from "../../../hub-core/catalog/mirror/index.ts";
 import { digestOf, essenceOf } from "../../base/following/essence.ts";
-import { isOfOtherLog, leadOf, outlasts, type Stamp, timeBetween, VALUES_LAG_MS } from "../../base/following/order.ts";
+import {
+  type AnswerStamp,
+  isOfOtherLog,
+  leadOf,
+  outlasts,
+  timeBetween,
+  VALUES_LAG_MS,
+} from "../../base/following/order.ts";
 import { type Copy, inPast, originOf, stampOf, united, withFlagTimes } from "./copy.ts";
 import { FollowedCatalog } from "./followed-catalog.ts";
 import { type Held, HeldCatalog } from "./held-catalog.ts";
 import { HeldFlags, withoutValue } from "./held-flags.ts";
 import { HeldRevocations } from "./held-revocations.ts";
 import { fromJson, type SyncAnswer, toJson } from "./json-answer.ts";
-import type { SyncPart, Wanted } from "./reports.ts";
+import type { SyncNeeds, SyncPart } from "./reports.ts";
 
 /** One call to a hub. */
 export interface Update {
-  readonly wanted: Wanted;
+  readonly wanted: SyncNeeds;
   /** Returns false if the catalog needs another call. */
   apply(answer: SyncAnswer): boolean;
 }
@@ -52,7 +59,7 @@ export class Replica {
   }
 
   /** When a hub has last confirmed the catalog. */
-  get stamp(): Stamp {
+  get stamp(): AnswerStamp {
     return { askedAt: this.held?.heardAt ?? 0, progress: this.#progress };
   }
 
@@ -74,7 +81,7 @@ export class Replica {
   }
 
   /** Nothing that a destroyed federation had may fill the gaps of a new one. */
-  #enterLog({ progress }: Stamp): void {
+  #enterLog({ progress }: AnswerStamp): void {
     if (isOfOtherLog(this.#logged, progress)) {
       this.catalog.outlive();
       this.flags.forgetValues();
@@ -84,7 +91,7 @@ export class Replica {
 
   #follow(
     answer: SyncAnswer,
-    { askedAt, progress }: Stamp,
+    { askedAt, progress }: AnswerStamp,
     isBehind: boolean,
     apply: (catalog: NonNullable<SyncAnswer["catalog"]>) => boolean,
   ): boolean {

@@ -15,7 +15,7 @@ import type { ValidLease } from "../../../../lib/single-active/lease-keeper.ts";
 import { sleep } from "../../../../lib/waits.ts";
 import type { Held } from "../../../../workers/edge/replica/index.ts";
 import { type Check, type Instance, instancesOf } from "../../formats/index.ts";
-import type { Call } from "../call.ts";
+import type { ConsulCall } from "../call.ts";
 
 const STANDBY = { id: "mpreg:standby", name: "Standby" };
 const WITHHELD = { id: "mpreg:withheld", name: "Withheld by routing" };
@@ -41,7 +41,7 @@ interface Wishes {
 
 /** Marks the instances of one read, and knows how long the marks hold if none of their clusters changes. */
 export class Admissions {
-  readonly #call: Call;
+  readonly #call: ConsulCall;
   readonly #isFromMirror: boolean;
   /** By `single_active` service. */
   readonly #leases = new Map<string, ValidLease | null>();
@@ -49,7 +49,7 @@ export class Admissions {
   readonly distant = new Map<string, ClusterId[]>();
   validUntil: Millis = Infinity;
 
-  constructor(call: Call, isFromMirror: boolean) {
+  constructor(call: ConsulCall, isFromMirror: boolean) {
     this.#call = call;
     this.#isFromMirror = isFromMirror;
   }

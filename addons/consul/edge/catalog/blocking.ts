@@ -11,7 +11,7 @@ import { CountedHubs } from "../../../../workers/edge/handlers/watch/watch-catal
 import { refusePartial } from "../../../../workers/edge/hub-client/index.ts";
 import { type CatalogFeed, WAIT_MS } from "../../../../workers/edge/isolate/watch/feed.ts";
 import { type ConsulAnswer, jsonOf, NODE_HEADER } from "../../formats/index.ts";
-import { type Call, NAMESPACE_HEADER } from "../call.ts";
+import { type ConsulCall, NAMESPACE_HEADER } from "../call.ts";
 import { NativeError } from "../native-error.ts";
 import { Admissions } from "./admissions.ts";
 import { Indexes, isIndexOf } from "./indexes.ts";
@@ -52,7 +52,7 @@ export async function blockingQuery(...[call, selection, read]: Parameters<typeo
  * Consul's clients replace their list with any answer, and keep it after an error. While records are missing, they get
  * only the known instances of a service, and the lists of a region whose hubs are all there.
  */
-function unlessPartial({ c, api }: Call, { service, region }: Selection, read: Read): Read {
+function unlessPartial({ c, api }: ConsulCall, { service, region }: Selection, read: Read): Read {
   return async (mirror, reading) => {
     const { catalog } = c.env.sync;
     if (mirror && catalog.mayLackRecords) api.missingHubs = catalog.missingHubs;
@@ -75,7 +75,7 @@ function withContact({ env }: ApiCall, answer: ConsulAnswer): ConsulAnswer {
   return cutOffSince === null ? answer : { ...answer, cutOffMs: Date.now() - cutOffSince };
 }
 
-async function awaitResult(call: Call, selection: Selection, read: Read): Promise<ConsulAnswer> {
+async function awaitResult(call: ConsulCall, selection: Selection, read: Read): Promise<ConsulAnswer> {
   const { index, waitMs } = call.blocking;
   const key = keyOf(call);
   const mayBeStale = call.query.has("stale") || (call.query.has("cached") && !call.query.has("consistent"));
@@ -127,7 +127,7 @@ function wordsOf({ req, env }: ApiCall): string {
 }
 
 /** Everything on which a result depends, except the catalog. */
-function keyOf({ path, query, namespace, datacenter, node }: Call): string {
+function keyOf({ path, query, namespace, datacenter, node }: ConsulCall): string {
   const parts = [path, namespace, datacenter, node.name, node.address, node.datacenter];
   query.forEach((value, name) => {
     if (!NEUTRAL.has(name)) parts.push(name, value);
@@ -135,7 +135,7 @@ function keyOf({ path, query, namespace, datacenter, node }: Call): string {
   return JSON.stringify(parts);
 }
 
-async function resultOf(call: Call, key: string, read: Read, maxAgeMs: DurationMs): Promise<Result> {
+async function resultOf(call: ConsulCall, key: string, read: Read, maxAgeMs: DurationMs): Promise<Result> {
   const { c, api, namespace } = call;
   // All callers share the kept results, so hubs answer for a namespace that the token may not see.
   const mirror = covers(c.env.caller.namespaces ?? null, namespace) ? await mirrorFor(c, maxAgeMs) : null;
@@ -166,7 +166,7 @@ async function resultOf(call: Call, key: string, read: Read, maxAgeMs: DurationM
 
 /** Returns a function that waits for the next change. All queries of an isolate share one long poll to a hub. */
 async function watch(
-  { c, namespace }: Call,
+  { c, namespace }: ConsulCall,
   selection: Selection,
 ): Promise<(deadline: Millis, distant: Result["distant"]) => Promise<boolean>> {
   const hubs = new CountedHubs(c);

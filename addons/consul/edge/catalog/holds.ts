@@ -2,12 +2,12 @@
 
 import { covers } from "../../../../hub-core/base/namespaces.ts";
 import type { Hold } from "../../formats/index.ts";
-import type { Call } from "../call.ts";
+import type { ConsulCall } from "../call.ts";
 import { Admissions, isMark } from "./admissions.ts";
 import { listInstances } from "./instances.ts";
 import { mirrorFor, STALE_MS } from "./mirrored.ts";
 
-export async function findHolds(call: Call, name: string): Promise<Hold[]> {
+export async function findHolds(call: ConsulCall, name: string): Promise<Hold[]> {
   const { c, node, namespace } = call;
   if (!covers(c.env.caller.namespaces ?? null, namespace)) return [];
   const mirror = await mirrorFor(c, STALE_MS);

@@ -14,7 +14,7 @@ import {
   instancesOf,
   NODE_ALIVE,
 } from "../../formats/index.ts";
-import { type Call, homeOf } from "../call.ts";
+import { type ConsulCall, homeOf } from "../call.ts";
 import type { Admissions } from "./admissions.ts";
 
 export interface Selection {
@@ -48,7 +48,11 @@ function isNamed(name: string, wanted: string | undefined): boolean {
 }
 
 /** Yields the selected service instances of the mirror, or of a hub if it is null. They may be the whole catalog. */
-export async function* eachInstance(call: Call, mirror: Mirror | null, selection: Selection): AsyncGenerator<Instance> {
+export async function* eachInstance(
+  call: ConsulCall,
+  mirror: Mirror | null,
+  selection: Selection,
+): AsyncGenerator<Instance> {
   const isOfService = ({ service }: Instance): boolean => isNamed(service.name, selection.service);
   for await (const page of mirror ? pagesOfMirror(call, mirror, selection) : pagesOfHub(call, selection))
     yield* page.flatMap(instancesOf).filter(isOfService);
@@ -64,7 +68,7 @@ function clustersOf(mirror: Mirror, service: string | undefined): Iterable<Clust
 }
 
 async function* pagesOfMirror(
-  { api, namespace }: Call,
+  { api, namespace }: ConsulCall,
   mirror: Mirror,
   selection: Selection,
 ): AsyncGenerator<Cluster[]> {
@@ -84,7 +88,7 @@ async function* pagesOfMirror(
 }
 
 /** A hub finds only the exact spelling of a service. The other clusters are read only if that one does not exist. */
-async function* pagesOfHub(call: Call, selection: Selection): AsyncGenerator<readonly Cluster[]> {
+async function* pagesOfHub(call: ConsulCall, selection: Selection): AsyncGenerator<readonly Cluster[]> {
   const { api, namespace } = call;
   const { service, ...anyService } = selection;
   const query = { ...selection, namespace, limit: String(PAGE_CLUSTERS) };
@@ -101,7 +105,11 @@ async function* pagesOfHub(call: Call, selection: Selection): AsyncGenerator<rea
 }
 
 /** Sorted by node and service id, as in Consul. The cluster's id makes the order the same at every edge. */
-export async function listInstances(call: Call, mirror: Mirror | null, selection: Selection): Promise<Instance[]> {
+export async function listInstances(
+  call: ConsulCall,
+  mirror: Mirror | null,
+  selection: Selection,
+): Promise<Instance[]> {
   const instances: Instance[] = [];
   for await (const instance of eachInstance(call, mirror, selection)) instances.push(instance);
   return sortedBy(instances, ({ node, service, cluster }) => `${node.name}\0${service.id}\0${cluster.cluster_id}`);
@@ -113,7 +121,7 @@ export function sortedBy<T>(items: readonly T[], keyOf: (item: T) => string): T[
 
 /** Lists the datacenter's nodes that run at least one service, plus the caller's own node. */
 export async function nodesOf(
-  call: Call,
+  call: ConsulCall,
   mirror: Mirror | null,
   admissions: Admissions | null = null,
 ): Promise<CatalogNode[]> {

@@ -18,7 +18,7 @@ import {
   nodeId,
   nodeView,
 } from "../../formats/index.ts";
-import { type Call, type Handler, homeOf } from "../call.ts";
+import { type ConsulCall, type Handler, homeOf } from "../call.ts";
 import { isCritical, isStandby } from "./admissions.ts";
 import { blockingQuery } from "./blocking.ts";
 import { indexAt } from "./indexes.ts";
@@ -51,7 +51,7 @@ export const CATALOG_ENDPOINTS: Endpoints<Handler> = {
   },
 };
 
-function listServices(call: Call): Promise<ConsulAnswer> {
+function listServices(call: ConsulCall): Promise<ConsulAnswer> {
   const matches = rowFilter(call);
   const selection = regionsOf(call);
   return blockingQuery(call, selection, async (mirror, { dependOn }) => {
@@ -68,7 +68,7 @@ function listServices(call: Call): Promise<ConsulAnswer> {
   });
 }
 
-function queryService(call: Call, service: string, rowsOf: (instance: Instance) => Row[]): Promise<ConsulAnswer> {
+function queryService(call: ConsulCall, service: string, rowsOf: (instance: Instance) => Row[]): Promise<ConsulAnswer> {
   if (service === "") throw new ConsulError(400, "Missing service name");
   const matches = rowFilter(call);
   const tags = call.query.getAll("tag").filter((tag) => tag !== "");
@@ -91,12 +91,16 @@ function queryService(call: Call, service: string, rowsOf: (instance: Instance) 
 }
 
 /** Without `dc`, a query for services reads all regions, so that it can fail over. */
-function regionsOf({ query, datacenter }: Call): Selection {
+function regionsOf({ query, datacenter }: ConsulCall): Selection {
   return query.get("dc") ? { region: datacenter } : {};
 }
 
 /** The datacenter's instances. If none of them passes, also those of the nearest datacenter in which one does. */
-function withFailover(instances: readonly Instance[], call: Call, serves: (instance: Instance) => boolean): Instance[] {
+function withFailover(
+  instances: readonly Instance[],
+  call: ConsulCall,
+  serves: (instance: Instance) => boolean,
+): Instance[] {
   const local = instances.filter(({ node }) => node.datacenter === call.datacenter);
   if (local.some(serves)) return local;
   const sorted = nearestFirst(instances, homeOf(call), ({ cluster }) => cluster.coordinates);
@@ -105,7 +109,7 @@ function withFailover(instances: readonly Instance[], call: Call, serves: (insta
   return instances.filter(({ node }) => [call.datacenter, fallback?.node.datacenter].includes(node.datacenter));
 }
 
-function queryNodes(call: Call, rowsOf: (node: CatalogNode) => Row[], showsHealth = true): Promise<ConsulAnswer> {
+function queryNodes(call: ConsulCall, rowsOf: (node: CatalogNode) => Row[], showsHealth = true): Promise<ConsulAnswer> {
   const matches = rowFilter(call);
   return blockingQuery(call, { region: call.datacenter }, async (mirror, { admissions, dependOn }) => {
     const all = await nodesOf(call, mirror, showsHealth ? admissions : null);
@@ -116,7 +120,7 @@ function queryNodes(call: Call, rowsOf: (node: CatalogNode) => Row[], showsHealt
   });
 }
 
-function showNode(call: Call, name: string, form: "map" | "list"): Promise<ConsulAnswer> {
+function showNode(call: ConsulCall, name: string, form: "map" | "list"): Promise<ConsulAnswer> {
   const matches = filterOf(call.query);
   const isNamed = named(name);
   return blockingQuery(call, { region: call.datacenter }, async (mirror) => {
@@ -130,7 +134,7 @@ function showNode(call: Call, name: string, form: "map" | "list"): Promise<Consu
 
 /** The parameter `near` names a node. That node comes first, and the others follow by their distance from it. */
 async function sortNear<T extends { readonly node: ConsulNode }>(
-  call: Call,
+  call: ConsulCall,
   mirror: Mirror | null,
   items: readonly T[],
   placeOf: (item: T) => Coordinates,
@@ -149,7 +153,7 @@ function named(name: string): (item: { readonly node: ConsulNode }) => boolean {
   return ({ node }) => node.name.toLowerCase() === name.toLowerCase() || nodeId(node) === name;
 }
 
-function rowFilter({ query }: Call): (row: Row) => boolean {
+function rowFilter({ query }: ConsulCall): (row: Row) => boolean {
   // Nodes have no metadata, so none matches `node-meta`.
   return query.has("node-meta") ? () => false : filterOf(query);
 }

@@ -28,7 +28,7 @@ import {
   type Service,
   SHORTEST_DEREGISTER_MS,
 } from "../../formats/index.ts";
-import type { Call, Handler } from "../call.ts";
+import type { ConsulCall, Handler } from "../call.ts";
 import { ignoring } from "../native-error.ts";
 import { findHolds } from "./holds.ts";
 import { listInstances } from "./instances.ts";
@@ -56,7 +56,7 @@ export const PUBLICATION_ENDPOINTS: Endpoints<Handler> = {
 };
 
 /** The edge acts as one node for all clients that use it without an agent. */
-export async function runAtEdge(call: Call, command: NodeCommand): Promise<ConsulAnswer> {
+export async function runAtEdge(call: ConsulCall, command: NodeCommand): Promise<ConsulAnswer> {
   const { api, node, namespace } = call;
   const origin: Origin = { node, namespace, checkedBy: "hub" };
   const services = await addHolds(await servicesFor(call, origin, command), command, (name) => findHolds(call, name));
@@ -81,7 +81,7 @@ export async function runAtEdge(call: Call, command: NodeCommand): Promise<Consu
  * Loads the services that a command needs. It fetches only one cluster if the service id is given or can be derived
  * from the check id. It always asks a hub, because the mirror lacks the URLs of health checks.
  */
-async function servicesFor(call: Call, origin: Origin, { serviceId, checkId }: NodeCommand): Promise<Service[]> {
+async function servicesFor(call: ConsulCall, origin: Origin, { serviceId, checkId }: NodeCommand): Promise<Service[]> {
   const likely = serviceId ?? checkId?.replace(/^service:/, "");
   if (likely !== undefined) {
     const params = { id: clusterIdOf(origin, likely) };
@@ -130,7 +130,7 @@ function agentOnlyFields(probe: Probe): Record<string, boolean> {
   };
 }
 
-async function publish(call: Call, { registration, heartbeat }: Publication): Promise<unknown> {
+async function publish(call: ConsulCall, { registration, heartbeat }: Publication): Promise<unknown> {
   const id = registration.cluster_id;
   const registered = await call.api.run(registerCluster, { body: registration, headers: ifMatch(identityIn(call)) });
   await call.api.run(sendHeartbeat, { params: { id }, body: heartbeat }).catch((error: unknown) => {
@@ -146,7 +146,7 @@ async function publish(call: Call, { registration, heartbeat }: Publication): Pr
  * Ends one registration, as an instance does. An operator's drain and window then wait for the next one, whichever role
  * the token has. A caller that names no registration means the present one.
  */
-async function withdraw(call: Call, id: ClusterId): Promise<void> {
+async function withdraw(call: ConsulCall, id: ClusterId): Promise<void> {
   if (!idSchema.safeParse(id).success) throw new ConsulError(400, `"${id}" is not a valid cluster id`);
   const own = identityIn(call);
   for (let attempt = 0; attempt < WITHDRAWAL_ATTEMPTS; attempt++) {
@@ -161,12 +161,12 @@ async function withdraw(call: Call, id: ClusterId): Promise<void> {
 }
 
 /** An agent names the registration that it continues or ends. */
-function identityIn({ query }: Call): string | undefined {
+function identityIn({ query }: ConsulCall): string | undefined {
   return query.get("registration") ?? undefined;
 }
 
 /** Returns 0 for an unknown cluster, which an owner would refuse. Hubs of 0.3.0 show no identity. */
-async function readIdentity({ api }: Call, id: ClusterId): Promise<number | undefined> {
+async function readIdentity({ api }: ConsulCall, id: ClusterId): Promise<number | undefined> {
   const cluster = await api.run(getCluster, { params: { id } }).catch(ignoring("cluster_unknown", "records_missing"));
   return cluster ? cluster.registration : 0;
 }
@@ -183,7 +183,11 @@ function consulPartOf(cluster: object): string | undefined {
  * Waits briefly until look-ups reflect a write to the cluster. Consul's clients expect to read their own writes, but the
  * hub that look-ups depend on may not be the cluster's owner.
  */
-async function untilVisible(call: Call, id: ClusterId, isCurrent: (cluster: object | null) => boolean): Promise<void> {
+async function untilVisible(
+  call: ConsulCall,
+  id: ClusterId,
+  isCurrent: (cluster: object | null) => boolean,
+): Promise<void> {
   const read = async (): Promise<object | null> => {
     const mirror = await mirrorFor(call.c, 0);
     if (mirror) return mirror.cluster(id)?.record ?? null;

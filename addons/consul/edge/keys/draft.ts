@@ -6,7 +6,7 @@ import type { ErrorCode } from "../../../../hub-core/base/error-codes.ts";
 import type { KeyAnswer } from "../../../../hub-core/base/wire/key-values.ts";
 import { MAX_TRANSACTION_WRITES } from "../../../../hub-core/base/wire/log.ts";
 import { commitTransaction, deleteKey, putKey } from "../../../../workers/edge/handlers/keys/state/index.ts";
-import type { Call } from "../call.ts";
+import type { ConsulCall } from "../call.ts";
 import { ignoring } from "../native-error.ts";
 import { type Entry, readEntries } from "./entries.ts";
 import type { KeyRange } from "./store.ts";
@@ -40,7 +40,7 @@ const CONFLICTS: readonly ErrorCode[] = [
 ];
 
 export class Draft {
-  readonly #call: Call;
+  readonly #call: ConsulCall;
   readonly #avoidsConflicts: boolean;
   readonly #reads = new Map<string, Read>();
   readonly #trees: { readonly prefix: string; readonly revision: number; readonly size: number }[] = [];
@@ -55,7 +55,7 @@ export class Draft {
    * `avoidsConflicts` allows `delete_prefix` and `unlocked` in every case. Otherwise the commit does without them if it
    * can, because earlier builds cannot read a log that has them.
    */
-  constructor(call: Call, avoidsConflicts: boolean) {
+  constructor(call: ConsulCall, avoidsConflicts: boolean) {
     this.#call = call;
     this.#avoidsConflicts = avoidsConflicts;
   }

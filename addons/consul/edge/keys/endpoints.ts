@@ -14,7 +14,7 @@ import {
   tooLarge,
   uint64,
 } from "../../formats/index.ts";
-import type { Call, Handler } from "../call.ts";
+import type { ConsulCall, Handler } from "../call.ts";
 import { ignoring } from "../native-error.ts";
 import { entryView, readEntries } from "./entries.ts";
 import { INVALID_SESSION, type Operation, READ_VERBS, transact, VERBS } from "./operations.ts";
@@ -61,7 +61,7 @@ export const KEY_ENDPOINTS: Endpoints<Handler> = {
   "PUT txn": runTransaction,
 };
 
-function read(call: Call, key: string): Promise<ConsulAnswer> {
+function read(call: ConsulCall, key: string): Promise<ConsulAnswer> {
   const { query } = call;
   const onlyNames = query.has("keys");
   const isPrefix = query.has("recurse") || onlyNames;
@@ -85,7 +85,7 @@ function upToSeparator(key: string, prefix: string, separator: string): string {
   return at === -1 ? key : key.slice(0, at + separator.length);
 }
 
-async function write(call: Call, key: string, verb: Operation["verb"]): Promise<ConsulAnswer> {
+async function write(call: ConsulCall, key: string, verb: Operation["verb"]): Promise<ConsulAnswer> {
   const { query } = call;
   const bytes = withinLimit(key, call.body);
   const flags = uint64(query.get("flags") ?? "0", "flags");
@@ -102,7 +102,7 @@ function withinLimit(key: string, value: Uint8Array): Uint8Array {
   return value;
 }
 
-async function deleteTree(call: Call, prefix: string): Promise<ConsulAnswer> {
+async function deleteTree(call: ConsulCall, prefix: string): Promise<ConsulAnswer> {
   const answer = await write(call, prefix, "delete-tree").catch(ignoring("update_unfinished"));
   if (answer) return answer;
   // Hubs of earlier builds cannot delete a large tree with one command.
@@ -113,7 +113,7 @@ async function deleteTree(call: Call, prefix: string): Promise<ConsulAnswer> {
   return { body: true };
 }
 
-async function runTransaction(call: Call): Promise<ConsulAnswer> {
+async function runTransaction(call: ConsulCall): Promise<ConsulAnswer> {
   const operations = parseOperations(call.body);
   const { results, revision } = await transact(call, operations);
   const errors: object[] = [];

@@ -2,7 +2,7 @@
 import { covers } from "../../../../hub-core/base/namespaces.ts";
 import type { KeyAnswer } from "../../../../hub-core/base/wire/key-values.ts";
 import { isInternal } from "../../../../hub-core/protocols/state/strong/index.ts";
-import type { Call } from "../call.ts";
+import type { ConsulCall } from "../call.ts";
 import { exists, sessionKey, sessionPrefix } from "./sessions.ts";
 import { indexOf, type KeyRange, lastChange, readRange, type Watched } from "./store.ts";
 import { type Contents, fromJson, type SessionName } from "./values.ts";
@@ -29,7 +29,7 @@ export interface Entries {
   readonly holders: readonly KeyAnswer[];
 }
 
-export async function readEntries(call: Call, range: KeyRange): Promise<Entries> {
+export async function readEntries(call: ConsulCall, range: KeyRange): Promise<Entries> {
   const listing = await readRange(call, range);
   const { revision } = listing;
   const stored = listing.keys.filter(({ key }) => !isInternal(key));
@@ -58,7 +58,7 @@ interface Sessions extends Pick<Entries, "watched" | "holders"> {
   readonly endedAt: number;
 }
 
-async function readSessions(call: Call, named: readonly SessionName[]): Promise<Sessions> {
+async function readSessions(call: ConsulCall, named: readonly SessionName[]): Promise<Sessions> {
   const living = new Set<string>();
   const watched: Watched[] = [];
   const holders: KeyAnswer[] = [];

@@ -29,7 +29,7 @@ import {
   notSupported,
   parseBody,
 } from "../../formats/index.ts";
-import type { Call, Handler } from "../call.ts";
+import type { ConsulCall, Handler } from "../call.ts";
 import type { NativeApi } from "../native-api.ts";
 import { ignoring, NativeError } from "../native-error.ts";
 import { blockingRead, indexOf, type KeyRange, lastChange, readRange } from "./store.ts";
@@ -100,7 +100,7 @@ function ttlKey({ id, namespace }: SessionName): string {
   return `${namespace}/.consul/ttls/${id}`;
 }
 
-export async function findSession(call: Call, id: string): Promise<Session | undefined> {
+export async function findSession(call: ConsulCall, id: string): Promise<Session | undefined> {
   return (await readRange(call, rangeOf(call, id))).keys.flatMap(sessionIn)[0];
 }
 
@@ -108,7 +108,7 @@ export async function findSession(call: Call, id: string): Promise<Session | und
  * Whether a session's internal key exists. It asks a hub directly and skips the namespace check, because a session of
  * another namespace may hold a lock on the caller's key.
  */
-export async function exists({ c, query, method }: Call, key: string): Promise<boolean> {
+export async function exists({ c, query, method }: ConsulCall, key: string): Promise<boolean> {
   const consistency = method === "GET" && query.has("stale") ? "stale" : "linearizable";
   const instead = reading(c, `/api/state/${encodeURIComponent(key)}?consistency=${consistency}`);
   const request = { kind: "state-get", group: GLOBAL_GROUP, key, consistency } as const;
@@ -117,7 +117,7 @@ export async function exists({ c, query, method }: Call, key: string): Promise<b
   throw new NativeError(reply.problem);
 }
 
-async function create(call: Call): Promise<ConsulAnswer> {
+async function create(call: ConsulCall): Promise<ConsulAnswer> {
   const { api, namespace } = call;
   const asked = askedSession(call);
   const { leaseMs, ttlLeaseMs } = lifetimesOf(asked, call);
@@ -138,7 +138,7 @@ async function create(call: Call): Promise<ConsulAnswer> {
 
 type Asked = Omit<StoredSession, "lock_delay_lease" | "ttl_lease">;
 
-function askedSession({ body, node, namespace }: Call): Asked {
+function askedSession({ body, node, namespace }: ConsulCall): Asked {
   const given = parseBody(body, createSchema);
   const { Namespace = namespace, TTL, Checks, NodeChecks, ServiceChecks } = given;
   if (Namespace !== namespace)
@@ -159,7 +159,7 @@ function askedSession({ body, node, namespace }: Call): Asked {
   };
 }
 
-function lifetimesOf(asked: Asked, call: Call): { leaseMs: DurationMs; ttlLeaseMs: DurationMs | null } {
+function lifetimesOf(asked: Asked, call: ConsulCall): { leaseMs: DurationMs; ttlLeaseMs: DurationMs | null } {
   const { ttl, checks, lock_delay_ms: delayMs } = asked;
   // As in Consul, a session expires after twice its TTL.
   const ttlMs = 2 * durationMs(ttl);
@@ -170,11 +170,11 @@ function lifetimesOf(asked: Asked, call: Call): { leaseMs: DurationMs; ttlLeaseM
   return { leaseMs: AGENT_SESSION_MS, ttlLeaseMs: ttlMs === 0 ? null : longestMs };
 }
 
-function isAtNode(session: Asked, { isFromAgent, node }: Call): boolean {
+function isAtNode(session: Asked, { isFromAgent, node }: ConsulCall): boolean {
   return isFromAgent && session.node.toLowerCase() === node.name.toLowerCase();
 }
 
-async function renew(call: Call, id: string): Promise<ConsulAnswer> {
+async function renew(call: ConsulCall, id: string): Promise<ConsulAnswer> {
   const session = await findSession(call, id);
   if (session && (await prolong(call, session))) {
     const needsAgent = session.ttl_lease !== null && call.query.has(BY_AGENT) && isAtNode(session, call);
@@ -184,7 +184,7 @@ async function renew(call: Call, id: string): Promise<ConsulAnswer> {
 }
 
 /** Returns false if the session has ended. */
-async function prolong(call: Call, session: Session): Promise<boolean> {
+async function prolong(call: ConsulCall, session: Session): Promise<boolean> {
   const { api, query } = call;
   const { ttl_lease: ttlLease } = session;
   if (ttlLease !== null) {
@@ -199,13 +199,13 @@ async function prolong(call: Call, session: Session): Promise<boolean> {
   return isRenewed;
 }
 
-async function destroy(call: Call, id: string): Promise<ConsulAnswer> {
+async function destroy(call: ConsulCall, id: string): Promise<ConsulAnswer> {
   const session = await findSession(call, id);
   if (session) await end(call, session);
   return { body: true };
 }
 
-async function end({ api }: Call, session: Session): Promise<void> {
+async function end({ api }: ConsulCall, session: Session): Promise<void> {
   const { stored, lock_delay_lease, lock_delay_ms, ttl_lease } = session;
   await changeLease(api, revokeLease, stored.lease);
   // The lock delay starts when the session ends, so give its marker key a new lease of exactly that length.
@@ -213,7 +213,7 @@ async function end({ api }: Call, session: Session): Promise<void> {
   await changeLeases(api, revokeLease, [lock_delay_lease, ttl_lease]);
 }
 
-function list(call: Call, range: KeyRange, node?: string): Promise<ConsulAnswer> {
+function list(call: ConsulCall, range: KeyRange, node?: string): Promise<ConsulAnswer> {
   return blockingRead(call, async () => {
     const listing = await readRange(call, range);
     const sessions = listing.keys.flatMap(sessionIn).filter((session) => node === undefined || session.node === node);
@@ -222,7 +222,7 @@ function list(call: Call, range: KeyRange, node?: string): Promise<ConsulAnswer>
   });
 }
 
-function rangeOf({ namespace }: Call, id: string): KeyRange {
+function rangeOf({ namespace }: ConsulCall, id: string): KeyRange {
   if (id === "") throw new ConsulError(400, "Missing session");
   return { key: sessionKey({ id: id.toLowerCase(), namespace }), isPrefix: false };
 }

@@ -9,7 +9,7 @@ import type { WatchStatus } from "../../../../lib/watch-status.ts";
 import { listKeys } from "../../../../workers/edge/handlers/keys/state/index.ts";
 import { watch, watchState } from "../../../../workers/edge/handlers/watch/index.ts";
 import type { ConsulAnswer } from "../../formats/index.ts";
-import type { Call } from "../call.ts";
+import type { ConsulCall } from "../call.ts";
 import type { NativeApi } from "../native-api.ts";
 import { NativeError } from "../native-error.ts";
 
@@ -53,7 +53,7 @@ export function indexOf(revision: number): number {
  * Reads one key or all keys under a prefix. It always uses a list, which reports the revision even if the key
  * is missing.
  */
-export async function readRange({ api, query, blocking, method }: Call, range: KeyRange): Promise<Listing> {
+export async function readRange({ api, query, blocking, method }: ConsulCall, range: KeyRange): Promise<Listing> {
   const { key, isPrefix, onlyNames = false } = range;
   const read = async (consistency: "stale" | "linearizable"): Promise<Listing> => {
     const keys: KeyAnswer[] = [];
@@ -81,7 +81,7 @@ export function lastChange({ keys, revision, lastDeletion }: Listing): number {
 }
 
 export async function blockingRead(
-  { api, blocking, query }: Call,
+  { api, blocking, query }: ConsulCall,
   read: () => Promise<Reading>,
 ): Promise<ConsulAnswer> {
   const deadline = Date.now() + blocking.waitMs;

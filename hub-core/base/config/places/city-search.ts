@@ -2,7 +2,7 @@
 import { areasCalled, byWeight, citiesCalled, cityOfAirport, isWithin, type NamedCity } from "./gazetteer.ts";
 import { nameKey } from "./name-key.ts";
 
-export interface Candidate extends NamedCity {
+export interface CityMatch extends NamedCity {
   readonly matched: "city" | "airport";
 }
 
@@ -14,13 +14,13 @@ const LARGE_CITY = 100_000;
 const MOST_WORDS = 12;
 
 /** Returns the matching cities, most likely first. */
-export function citiesMeant(text: string): Candidate[] {
+export function citiesMeant(text: string): CityMatch[] {
   const words = wordsOf(text);
   return words.length > MOST_WORDS ? [] : within(words, text, []);
 }
 
 /** Finds the city named by the longest prefix of `text`, such as `Frankfurt` in `Frankfurt a. M.`. */
-export function cityAtBeginning(text: string): Candidate | undefined {
+export function cityAtBeginning(text: string): CityMatch | undefined {
   const words = wordsOf(text).slice(0, MOST_WORDS);
   for (let length = words.length - 1; length > 0; length--) {
     const [found] = called(words.slice(0, length).join(" "));
@@ -29,7 +29,7 @@ export function cityAtBeginning(text: string): Candidate | undefined {
   return undefined;
 }
 
-function within(words: readonly string[], text: string, areas: readonly (readonly string[])[]): Candidate[] {
+function within(words: readonly string[], text: string, areas: readonly (readonly string[])[]): CityMatch[] {
   const found = called(text).filter(({ city }) =>
     areas.every((meanings) => meanings.some((area) => isWithin(city, area))),
   );
@@ -49,7 +49,7 @@ function within(words: readonly string[], text: string, areas: readonly (readonl
   return [];
 }
 
-function called(name: string): Candidate[] {
+function called(name: string): CityMatch[] {
   const candidates = citiesSpelled(name).map((found) => ({ ...found, matched: "city" as const }));
   const airport = cityOfAirport(name);
   if (!airport) return candidates;

@@ -17,7 +17,7 @@ import type { Beat } from "../../../base/time/beat.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import { REASONS } from "../../../base/wire/causes.ts";
-import { CheckResults, type Verdict } from "./cluster-health.ts";
+import { CheckResults, type HealthVerdict } from "./cluster-health.ts";
 import { EndpointProbe, probedUrls } from "./endpoint-probe.ts";
 import { SecondOpinion } from "./second-opinion.ts";
 
@@ -125,7 +125,7 @@ export class Checker {
   }
 
   /** Null if probes have found nothing wrong. */
-  get verdict(): Verdict | null {
+  get verdict(): HealthVerdict | null {
     const own = this.results?.ownVerdict ?? this.probe?.verdict ?? null;
     return own && (this.secondOpinion?.weigh(own, this.#shared.hub.hubId) ?? own);
   }

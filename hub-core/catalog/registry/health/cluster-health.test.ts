@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { CheckOutcome } from "../../../base/machine/outbox.ts";
 import { clusterRecord } from "../records/records.test-helper.ts";
-import { CheckResults, servicesVerdict, type Verdict, worstOf } from "./cluster-health.ts";
+import { CheckResults, type HealthVerdict, servicesVerdict, worstOf } from "./cluster-health.ts";
 
 const CHECK = { url: "http://c/health", intervalMs: 2_000, timeoutMs: 1_000 };
 const OK: CheckOutcome = { kind: "answered", status: 200, latencyMs: 20 };
@@ -85,7 +85,7 @@ test("REG-33: one sick service of several warns, all sick are critical", () => {
 
 test("REG-33: with checks and heartbeats both, the worse counts", () => {
   const subject = health();
-  const state = (missed: Verdict | null) => worstOf(subject.ownVerdict, missed).state;
+  const state = (missed: HealthVerdict | null) => worstOf(subject.ownVerdict, missed).state;
   expect([state({ state: "critical", reason: "", cause: "heartbeat" }), state(null)]).toEqual(["critical", "passing"]);
   after(subject, BROKEN, BROKEN, BROKEN);
   expect(state(null)).toBe("critical");

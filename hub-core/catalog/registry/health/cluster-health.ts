@@ -19,7 +19,7 @@ import { RoundTrip } from "./round-trip.ts";
 
 export type HealthState = "passing" | "warning" | "critical";
 
-export interface Verdict {
+export interface HealthVerdict {
   readonly state: HealthState;
   readonly reason: string;
   /** The cause that `reason` describes. It does not count while the state is passing. */
@@ -36,7 +36,7 @@ const SEVERITY: Readonly<Record<HealthState, number>> = { passing: 0, warning: 1
 export class CheckResults {
   readonly #thresholds: Thresholds;
   readonly #check: Omit<HttpCheck, "timeoutMs">;
-  #checks: Verdict;
+  #checks: HealthVerdict;
   #failures = 0;
   #badAnswers = 0;
   #successes = 0;
@@ -60,7 +60,7 @@ export class CheckResults {
   }
 
   /** The verdict of this hub's checks alone. */
-  get ownVerdict(): Verdict {
+  get ownVerdict(): HealthVerdict {
     return this.#checks;
   }
 
@@ -81,7 +81,7 @@ export class CheckResults {
     const counted = excused && outcome.kind === "answered" ? { ...outcome, latencyMs: 0 } : outcome;
     const { state, detail } = judge(counted, { ...this.#check, timeoutMs });
     const failure = state === "critical" ? failureOf(outcome, this.#check.options) : null;
-    const answer: Verdict = { state, reason: REASONS.check + detail, cause: "check", failure };
+    const answer: HealthVerdict = { state, reason: REASONS.check + detail, cause: "check", failure };
     this.lastFault = state === "critical" ? detail : null;
     if (outcome.kind === "answered" && isFromService(outcome)) this.#rtt.sample(outcome.latencyMs);
     if (answer.state === "critical") {
@@ -105,7 +105,7 @@ export class CheckResults {
   }
 
   /** Applies the thresholds between passing and warning too, so that one slow response does not change the state. */
-  #wavers(answer: Verdict): boolean {
+  #wavers(answer: HealthVerdict): boolean {
     const { unhealthyThreshold, healthyThreshold } = this.#thresholds;
     if (this.#checks.state === "passing") return answer.state === "warning" && this.#slowAnswers < unhealthyThreshold;
     return this.#checks.state === "warning" && answer.state === "passing" && this.#successes < healthyThreshold;
@@ -118,8 +118,11 @@ export class CheckResults {
 }
 
 /** Returns the worst verdict, and the first of equal ones. Load does not affect health. */
-export function worstOf(first: Verdict, ...others: readonly (Verdict | null)[]): Verdict {
-  return others.reduce<Verdict>((worst, next) => (next && isWorse(next.state, worst.state) ? next : worst), first);
+export function worstOf(first: HealthVerdict, ...others: readonly (HealthVerdict | null)[]): HealthVerdict {
+  return others.reduce<HealthVerdict>(
+    (worst, next) => (next && isWorse(next.state, worst.state) ? next : worst),
+    first,
+  );
 }
 
 export function isWorse(a: HealthState, b: HealthState): boolean {
@@ -127,12 +130,12 @@ export function isWorse(a: HealthState, b: HealthState): boolean {
 }
 
 /** Returns the verdict that a record implies for its checks. A drain, a window and an awaited agent count as passing. */
-export function verdictIn({ state, reason, cause, checkFailure: failure, healthCheck }: ClusterRecord): Verdict {
+export function verdictIn({ state, reason, cause, checkFailure: failure, healthCheck }: ClusterRecord): HealthVerdict {
   if ((state !== "warning" && state !== "critical") || cause === "agent") return { state: "passing", reason, cause };
   return { state, reason, cause: failure ? (healthCheck ? "check" : "probe") : cause, failure };
 }
 
-export function servicesVerdict(services: readonly OfferedService[]): Verdict | null {
+export function servicesVerdict(services: readonly OfferedService[]): HealthVerdict | null {
   const sick = services.flatMap(({ name, healthy }) => (healthy ? [] : name));
   if (sick.length === 0) return null;
   // 80 UTF-16 code units take at most 240 bytes in UTF-8.

@@ -7,7 +7,7 @@ import { type CheckOutcome, failureOf } from "../../../base/checks/outcome.ts";
 import { isHttp } from "../../../base/network/endpoint-address.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import { REASONS } from "../../../base/wire/causes.ts";
-import type { Verdict } from "./cluster-health.ts";
+import type { HealthVerdict } from "./cluster-health.ts";
 
 const LEAST_FAILURES = 2;
 /** Statuses with which a gateway reports an unreachable backend. Cloudflare also uses 520 and above. */
@@ -24,7 +24,7 @@ export class EndpointProbe {
   #refuses = false;
   /** True after a heartbeat has contradicted the probes, until the endpoint responds. */
   #contradicted = false;
-  #verdict: Verdict | null;
+  #verdict: HealthVerdict | null;
 
   /** A failure that the record shows stands until the probes have a result. */
   constructor({ metadata, reason, checkFailure: failure }: ClusterRecord) {
@@ -33,7 +33,7 @@ export class EndpointProbe {
   }
 
   /** Null unless the endpoint counts as down. */
-  get verdict(): Verdict | null {
+  get verdict(): HealthVerdict | null {
     return this.#verdict;
   }
 

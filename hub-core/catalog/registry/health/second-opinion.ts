@@ -5,7 +5,7 @@
 import { type Backoff, delayOf } from "../../../base/time/backoff.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../../../base/types.ts";
 import type { CheckView } from "../../../base/wire/catalog.ts";
-import type { Verdict } from "./cluster-health.ts";
+import type { HealthVerdict } from "./cluster-health.ts";
 
 /** How long after its first failed check a cluster may stay in use for want of an opinion. */
 const HOLD_MS: DurationMs = 1_000;
@@ -14,7 +14,7 @@ const MAX_UNANSWERED = 2;
 /** Pauses between requests while both hubs see the failure. */
 const WHILE_AGREED: Backoff = { firstMs: 5_000, longestMs: 300_000 };
 
-export interface Asked {
+export interface AskedHub {
   readonly request: number;
   readonly hub: Pick<HubIdentity, "hubId" | "region">;
   readonly giveUpAt: Millis;
@@ -23,17 +23,17 @@ export interface Asked {
 /** Exists from a failed check until the owner's checks pass again. */
 export class SecondOpinion {
   /** The verdict before the first failure, while the cluster is still held in use. */
-  #before: Verdict | null;
+  #before: HealthVerdict | null;
   readonly #holdUntil: Millis;
   #wantedSince: Millis | null = null;
-  #asked: Asked | null = null;
+  #asked: AskedHub | null = null;
   #view: CheckView | null = null;
   #unanswered = 0;
   #agreements = 0;
   #agreedAt: Millis = 0;
   #silentHub: HubId | null = null;
 
-  constructor(before: Verdict, now: Millis) {
+  constructor(before: HealthVerdict, now: Millis) {
     this.#before = before.state === "critical" ? null : before;
     this.#holdUntil = now + HOLD_MS;
   }
@@ -70,7 +70,7 @@ export class SecondOpinion {
   }
 
   /** Null means that no hub could be asked. */
-  asked(asked: Asked | null): void {
+  asked(asked: AskedHub | null): void {
     this.#wantedSince = null;
     this.#asked = asked;
     if (!asked) this.#giveUp();
@@ -102,7 +102,7 @@ export class SecondOpinion {
   }
 
   /** Returns the verdict that applies in place of `own`, which comes from the checks of `owner`. */
-  weigh(own: Verdict, owner: HubId): Verdict {
+  weigh(own: HealthVerdict, owner: HubId): HealthVerdict {
     if (own.state !== "critical") return own;
     if (!this.#view?.passes) return this.#before ?? own;
     // Ids are ASCII, so characters are bytes.

@@ -23,9 +23,9 @@ import { decisionsOf, withDecisions } from "../conversion/records.ts";
 import { type Checker, type Checking, checkersFor } from "../health/checker.ts";
 import {
   type HealthState,
+  type HealthVerdict,
   isWorse,
   servicesVerdict,
-  type Verdict,
   verdictIn,
   worstOf,
 } from "../health/cluster-health.ts";
@@ -61,7 +61,7 @@ export interface Surroundings {
 const REASON_REFRESH_MS = 10_000;
 /** A time further in the future than this comes from a clock that was wrong. */
 const CLOCK_ERROR_MS: DurationMs = 5_000;
-const AGENT_MISSING: Verdict = { state: "critical", reason: REASONS.agent, cause: "agent" };
+const AGENT_MISSING: HealthVerdict = { state: "critical", reason: REASONS.agent, cause: "agent" };
 const REPORTED: EndpointFault = { reason: REASONS.report, cause: "report", ejected: "" };
 
 export class OwnedCluster {
@@ -75,7 +75,7 @@ export class OwnedCluster {
   readonly #failing: FailingEndpoints;
   /** The endpoints that the last heartbeat reported as failing. */
   #reported: readonly string[];
-  #missedHeartbeat: Verdict | null;
+  #missedHeartbeat: HealthVerdict | null;
   /** After a failure, another service may get the address and pass the check. Only the agent can rule that out. */
   #awaitsAgent: boolean;
   #hasFailedSinceHeartbeat: boolean;
@@ -446,7 +446,7 @@ export class OwnedCluster {
   }
 
   /** Applies the new state, subject to flap damping. Returns the updated record, or null if nothing visible changes. */
-  #show(verdict: Verdict, now: Millis): ClusterRecord | null {
+  #show(verdict: HealthVerdict, now: Millis): ClusterRecord | null {
     const wanted = this.#wanted(verdict, now);
     const old = this.record;
     // An agent often sees a recovery just before the hub does. Its report must not use up what the cluster's return needs.
@@ -483,7 +483,7 @@ export class OwnedCluster {
   }
 
   /** Gives the record the reason and the cause of its state. While flap damping holds a state, they stay as they were. */
-  #explained(record: ClusterRecord, verdict: Verdict): ClusterRecord {
+  #explained(record: ClusterRecord, verdict: HealthVerdict): ClusterRecord {
     const isUnhealthy = record.state === "critical" || record.state === "warning";
     const basis = isUnhealthy && record.state === verdict.state ? verdict : verdictIn(record);
     const found = isUnhealthy && basis.cause !== "heartbeat" ? basis.cause : null;
@@ -497,7 +497,7 @@ export class OwnedCluster {
     return this.#missedHeartbeat?.cause === "heartbeat";
   }
 
-  #wanted(verdict: Verdict, now: Millis): { readonly state: ClusterState; readonly reason: string } {
+  #wanted(verdict: HealthVerdict, now: Millis): { readonly state: ClusterState; readonly reason: string } {
     if (this.#isInWindow(now)) return { state: "maintenance", reason: IN_MAINTENANCE };
     const by = drainedBy(this.#decisions, this.record.registeredAt);
     return by ? { state: "draining", reason: by === "instance" ? AGENT_LEAVES : DRAINED } : verdict;
@@ -554,7 +554,7 @@ export class OwnedCluster {
     return best;
   }
 
-  #verdict(): Verdict {
+  #verdict(): HealthVerdict {
     // A missed heartbeat says more than a probe that may not have reached the cluster.
     const counts = this.#missedHeartbeat === null || this.checkers.every(({ probe }) => probe?.refuses ?? true);
     const reason = this.record.ttlMs === null ? "registered" : "heartbeats arrive";
@@ -584,7 +584,10 @@ export class OwnedCluster {
 }
 
 /** Returns the same record if only the text of the reason has changed, because that is not worth a publication. */
-function withHealthInWindow(record: ClusterRecord, { state, reason, cause, failure = null }: Verdict): ClusterRecord {
+function withHealthInWindow(
+  record: ClusterRecord,
+  { state, reason, cause, failure = null }: HealthVerdict,
+): ClusterRecord {
   const health = state === "critical" ? { state, reason, cause, failure } : PASSES_IN_WINDOW;
   const old = record.extension.healthInWindow;
   const next = record.state === "maintenance" ? health : null;
@@ -592,11 +595,11 @@ function withHealthInWindow(record: ClusterRecord, { state, reason, cause, failu
   return { ...record, extension: { ...record.extension, healthInWindow: next } };
 }
 
-function overdue({ ttlMs }: ClusterRecord): Verdict {
+function overdue({ ttlMs }: ClusterRecord): HealthVerdict {
   return { state: "critical", reason: `${REASONS.heartbeat} for ${ttlMs} ms`, cause: "heartbeat" };
 }
 
-function faultOf({ reason, cause }: Verdict): EndpointFault {
+function faultOf({ reason, cause }: HealthVerdict): EndpointFault {
   return { reason, cause: cause ?? "service", ejected: "" };
 }
 

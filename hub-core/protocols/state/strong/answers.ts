@@ -21,7 +21,7 @@ import { isSecret, type KeySpace } from "./key-space.ts";
 import type { Lease } from "./leases.ts";
 import { MAX_PAGE_BYTES } from "./limits.ts";
 import { type StoredKey, utf8Bytes } from "./stored-key.ts";
-import type { Change } from "./watch-history.ts";
+import type { KeyRevision } from "./watch-history.ts";
 
 /** Returns a key's metadata without its value. */
 export function metadataOf(key: StoredKey): Omit<KeyAnswer, "value"> {
@@ -81,11 +81,11 @@ export function listKeys(space: KeySpace, group: GroupId, asked: KeyPage): Reply
 export function pageOfChanges(
   space: KeySpace,
   { prefix, since, limit, maxBytes = MAX_PAGE_BYTES }: ChangesPage,
-): (Page<Change> & { readonly reached: number }) | null {
+): (Page<KeyRevision> & { readonly reached: number }) | null {
   const history = space.changesSince(prefix, since);
   if (history === null) return null;
   const size = pageSize(limit);
-  const items: Change[] = [];
+  const items: KeyRevision[] = [];
   let bytes = 0;
   let reached = since;
   for (const change of history) {
@@ -111,7 +111,7 @@ function compacted(space: KeySpace, since: number): Reply<never> {
   return refused(410, "compacted", detail, { compacted_revision: forgotten, revision: space.revision });
 }
 
-function changeAnswer({ revision, key, put }: Change): ChangeAnswer {
+function changeAnswer({ revision, key, put }: KeyRevision): ChangeAnswer {
   return put === null ? { type: "delete", key, revision } : { type: "put", ...keyAnswer(put), revision };
 }
 

@@ -6,7 +6,7 @@ import { SortedKeys } from "../sorted-keys.ts";
 import type { Leases } from "./leases.ts";
 import { MAX_CHANGES } from "./limits.ts";
 import { type StoredKey, storedKey, unshare } from "./stored-key.ts";
-import { type Change, WatchHistory } from "./watch-history.ts";
+import { type KeyRevision, WatchHistory } from "./watch-history.ts";
 import { WatchedPrefixes } from "./watched-prefixes.ts";
 
 export type KeyWrite = Extract<TransactionWrite, { readonly key: string }>;
@@ -82,7 +82,7 @@ export class KeySpace {
   }
 
   /** Returns changes after `since` that include all those under `prefix`, or null if some of those may be gone. */
-  changesSince(prefix: string, since: number): Iterable<Change> | null {
+  changesSince(prefix: string, since: number): Iterable<KeyRevision> | null {
     if (this.#skips.some(({ from, to }) => since > from && since < to)) return null;
     const recent = this.history.since(since);
     if (recent) return recent;

@@ -8,7 +8,7 @@ import { KeySpace, type Skip } from "./key-space.ts";
 import { Leases } from "./leases.ts";
 import { MAX_CHANGES, MAX_LEASES, OWN_ROOM } from "./limits.ts";
 import { type StoredKey, storedKey, utf8Bytes } from "./stored-key.ts";
-import { type Change, WatchHistory } from "./watch-history.ts";
+import { type KeyRevision, WatchHistory } from "./watch-history.ts";
 
 const key = text(KEY_BYTES);
 const standing = { value: text(VALUE_BYTES), createdAt: uint, heldSince: uint, lease: nullable(id) } as const;
@@ -73,7 +73,7 @@ function beforeSkip({ history, skips, forgotten: revision }: KeySpace): StoredCh
   ];
 }
 
-function storedChange({ revision, key, put }: Change, now: StoredKey | undefined): StoredChange {
+function storedChange({ revision, key, put }: KeyRevision, now: StoredKey | undefined): StoredChange {
   if (put === null) return { kind: "deleted", key, revision };
   return put === now ? { kind: "latest", key, revision } : { kind: "replaced", ...put, revision };
 }
@@ -92,7 +92,7 @@ export function readContents(reader: Reader): { readonly space: KeySpace; readon
   const { forgotten, skips, revisions }: BeforeSkip = hasSkip
     ? JSON.parse(first.value)
     : { forgotten: stored.forgotten, skips: [], revisions: [] };
-  const changes = stored.changes.slice(hasSkip ? 1 : 0).map((change, at): Change => {
+  const changes = stored.changes.slice(hasSkip ? 1 : 0).map((change, at): KeyRevision => {
     const key = change.key;
     const revision = revisions[at] ?? change.revision;
     if (change.kind === "deleted") return { revision, key, put: null };

@@ -5,7 +5,7 @@ import { invariant } from "../../../base/types.ts";
 import { MAX_CHANGE_BYTES, MAX_CHANGES } from "./limits.ts";
 import { type StoredKey, utf8Bytes } from "./stored-key.ts";
 
-export interface Change {
+export interface KeyRevision {
   readonly revision: number;
   readonly key: string;
   /** The new version of the key, or null for a deletion. */
@@ -15,22 +15,22 @@ export interface Change {
 /** Estimated memory per change, in addition to its key and value. */
 const CHANGE_OVERHEAD = 64;
 /** Placeholder for an evicted change, so that its value can be garbage-collected. */
-const FORGOTTEN: Change = { revision: 0, key: "", put: null };
+const FORGOTTEN: KeyRevision = { revision: 0, key: "", put: null };
 
 const LIMITS = { changes: MAX_CHANGES, bytes: MAX_CHANGE_BYTES };
 
 export class WatchHistory {
   /** Entries before index `#first` have been evicted. */
-  #changes: Change[];
+  #changes: KeyRevision[];
   #first = 0;
   #bytes: number;
   #forgotten: number;
   readonly #max: typeof LIMITS;
   /** Gets each change that leaves the history, in order. */
-  onEvicted: ((change: Change) => void) | null = null;
+  onEvicted: ((change: KeyRevision) => void) | null = null;
 
   /** `forgotten` is the highest revision whose changes are no longer available. */
-  constructor(forgotten = 0, changes: readonly Change[] = [], max = LIMITS) {
+  constructor(forgotten = 0, changes: readonly KeyRevision[] = [], max = LIMITS) {
     this.#max = max;
     this.#forgotten = forgotten;
     this.#changes = [...changes];
@@ -49,7 +49,7 @@ export class WatchHistory {
     return this.#forgotten;
   }
 
-  add(change: Change): void {
+  add(change: KeyRevision): void {
     if (change.revision <= this.#forgotten) return this.onEvicted?.(change);
     invariant(change.revision >= (this.#changes.at(-1)?.revision ?? 0), "revisions never go back");
     this.#changes.push(change);
@@ -58,16 +58,16 @@ export class WatchHistory {
   }
 
   forgetWhile(isUnwanted: (oldest: number) => boolean): void {
-    while (this.size > 0 && isUnwanted((this.#changes[this.#first] as Change).revision)) this.#forgetOldest();
+    while (this.size > 0 && isUnwanted((this.#changes[this.#first] as KeyRevision).revision)) this.#forgetOldest();
   }
 
   /** Returns the changes after `revision`, or null if some of them have been evicted. */
-  since(revision: number): Iterable<Change> | null {
+  since(revision: number): Iterable<KeyRevision> | null {
     if (revision < this.#forgotten) return null;
     return this.#from(this.#firstAfter(revision));
   }
 
-  [Symbol.iterator](): IterableIterator<Change> {
+  [Symbol.iterator](): IterableIterator<KeyRevision> {
     return this.#from(this.#first);
   }
 
@@ -78,7 +78,7 @@ export class WatchHistory {
   #forgetOldest(): void {
     const revision = this.#changes[this.#first]?.revision as number;
     while (this.#changes[this.#first]?.revision === revision) {
-      const change = this.#changes[this.#first] as Change;
+      const change = this.#changes[this.#first] as KeyRevision;
       this.#bytes -= sizeOf(change);
       this.onEvicted?.(change);
       this.#changes[this.#first++] = FORGOTTEN;
@@ -89,8 +89,8 @@ export class WatchHistory {
     this.#first = 0;
   }
 
-  *#from(first: number): Generator<Change> {
-    for (let at = first; at < this.#changes.length; at++) yield this.#changes[at] as Change;
+  *#from(first: number): Generator<KeyRevision> {
+    for (let at = first; at < this.#changes.length; at++) yield this.#changes[at] as KeyRevision;
   }
 
   #firstAfter(revision: number): number {
@@ -98,13 +98,13 @@ export class WatchHistory {
     let high = this.#changes.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#changes[middle] as Change).revision <= revision) low = middle + 1;
+      if ((this.#changes[middle] as KeyRevision).revision <= revision) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 }
 
-function sizeOf({ key, put }: Change): number {
+function sizeOf({ key, put }: KeyRevision): number {
   return CHANGE_OVERHEAD + (put?.bytes ?? utf8Bytes(key));
 }

@@ -3,7 +3,7 @@
  * watch (WATCH-2). This is not part of the replicated state.
  */
 import type { DurationMs, Millis } from "../../../base/types.ts";
-import { type Change, WatchHistory } from "./watch-history.ts";
+import { type KeyRevision, WatchHistory } from "./watch-history.ts";
 
 /** A prefix is dropped if no poll has named it for one to two such periods. */
 const PERIOD_MS: DurationMs = 60_000;
@@ -36,11 +36,11 @@ export class WatchedPrefixes {
   }
 
   /** Returns the evicted changes under `prefix` after `revision`, or null if some may be missing. */
-  since(prefix: string, revision: number): Iterable<Change> | null {
+  since(prefix: string, revision: number): Iterable<KeyRevision> | null {
     return this.#all.get(prefix)?.evicted.since(revision) ?? null;
   }
 
-  keep(change: Change): void {
+  keep(change: KeyRevision): void {
     for (const length of this.#lengths) {
       const evicted = length <= change.key.length && this.#all.get(change.key.slice(0, length))?.evicted;
       if (evicted) this.#alter(evicted, () => evicted.add(change));

@@ -20,8 +20,8 @@ import {
   type CheckName,
   type CheckResult,
   INTERRUPTED,
-  type Report,
   type VerifyOptions,
+  type VerifyReport,
   verify,
 } from "../../verify/verify.ts";
 import { edgeUrl, webAddress } from "../../web-address.ts";
@@ -86,7 +86,7 @@ async function run(urls: readonly string[], flags: Flags): Promise<void> {
 }
 
 /** Runs all checks at the end of a deployment, and shows only those that found something wrong. */
-export function verifyDeployment(edges: VerifyOptions["edges"], sites: readonly string[]): Promise<Report> {
+export function verifyDeployment(edges: VerifyOptions["edges"], sites: readonly string[]): Promise<VerifyReport> {
   return verify({
     only: CHECK_NAMES,
     waitMs: NEW_HOST_WAIT_MS,
@@ -161,7 +161,7 @@ function resultText({ check, status, expected, findings }: CheckResult): string 
   ].join("\n");
 }
 
-export function verifySummary({ federation, passed, interrupted, checks, took_ms }: Report): string {
+export function verifySummary({ federation, passed, interrupted, checks, took_ms }: VerifyReport): string {
   const statuses = checks.map(({ status }) => status);
   const counts = [...new Set(statuses)].map(
     (status) => `${statuses.filter((each) => each === status).length} ${status}`,

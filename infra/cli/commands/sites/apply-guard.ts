@@ -1,6 +1,6 @@
 /** Guards `mpreg apply` and `mpreg rollback`, which replace all that a namespace declares. */
 import { APPLY_WITHIN_MS } from "../../../../client/timeouts.ts";
-import type { Applied, Change } from "../../../../hub-core/apply/answers.ts";
+import type { Applied, DeclarationChange } from "../../../../hub-core/apply/answers.ts";
 import { noClusterText } from "../../../../hub-core/base/service-name.ts";
 import { callOk, type Target } from "../../../base/api.ts";
 import { type Consent, guard } from "../../guard.ts";
@@ -27,7 +27,7 @@ export async function guardApply(target: Target, planned: Applied, consent: Cons
  * their records do not show who did.
  */
 async function newRecipients(target: Target, { namespace, changes }: Applied): Promise<string[]> {
-  const gainsHeader = ({ kind, fields }: Change): boolean =>
+  const gainsHeader = ({ kind, fields }: DeclarationChange): boolean =>
     kind === "service" && fields.some(({ field, from }) => field.startsWith("request_headers.") && from === null);
   const gaining = new Set(changes.filter(gainsHeader).map(({ name }) => name));
   if (gaining.size === 0) return [];
@@ -72,7 +72,7 @@ export async function undoneRollback(target: Target, { namespace, changes }: App
     );
 }
 
-function editsOf({ action, kind, name, fields }: Change): [subject: string, outcome: string | null][] {
+function editsOf({ action, kind, name, fields }: DeclarationChange): [subject: string, outcome: string | null][] {
   const subject = `the ${kind} ${name}`;
   if (action === "change") return fields.map(({ field, to }) => [`${field} of ${subject}`, to]);
   return [[`the ${action === "add" ? "addition" : "removal"} of ${subject}`, action]];
@@ -87,7 +87,7 @@ export function strandedLines({ namespace, stranded = [] }: Applied): string[] {
 
 const MOST_NAMED = 10;
 
-function listed(kind: Change["kind"], changes: readonly Change[]): string {
+function listed(kind: DeclarationChange["kind"], changes: readonly DeclarationChange[]): string {
   const names = changes.slice(0, MOST_NAMED).map(({ name }) => name);
   const more = changes.length > MOST_NAMED ? ` and ${changes.length - MOST_NAMED} more` : "";
   return `the ${kind}${changes.length > 1 ? "s" : ""} ${names.join(", ")}${more}`;

@@ -5,7 +5,7 @@ import { type Command, Option } from "commander";
 import { readRoster } from "../../../../addons/servers/deploy/roster.ts";
 import type { Declaration } from "../../../../client/sites.ts";
 import { APPLY_WITHIN_MS } from "../../../../client/timeouts.ts";
-import type { Applied, Change } from "../../../../hub-core/apply/answers.ts";
+import type { Applied, DeclarationChange } from "../../../../hub-core/apply/answers.ts";
 import { formatError } from "../../../../hub-core/base/config/index.ts";
 import { nodeAddressOf } from "../../../../hub-core/base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
@@ -299,7 +299,11 @@ export function homePageWarnings(faults: Applied["home_pages"] = []): string[] {
   return faults.map(({ cluster_id, reason }) => `warning: the home page of ${cluster_id}: ${visibleLine(reason)}`);
 }
 
-const ACTIONS: Readonly<Record<Change["action"], string>> = { add: "added", change: "changed", remove: "removed" };
+const ACTIONS: Readonly<Record<DeclarationChange["action"], string>> = {
+  add: "added",
+  change: "changed",
+  remove: "removed",
+};
 
 /** The simulation follows the clients of each service, so it misses those whose host loses or changes its service. */
 function movesLines(moves: Applied["moves"], areHostsAffected: boolean): string[] {

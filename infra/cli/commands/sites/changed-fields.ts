@@ -1,6 +1,6 @@
 /** Describes what an apply changes about one site, service or cluster, with the keys and units of the sites file. */
 
-import type { Change } from "../../../../hub-core/apply/answers.ts";
+import type { DeclarationChange } from "../../../../hub-core/apply/answers.ts";
 import { BoundedMap } from "../../../../hub-core/base/bounded-map.ts";
 import { inFile } from "../../../../hub-core/base/config/keys/file-form.ts";
 import { defaultOf } from "../../../../hub-core/base/config/keys/key.ts";
@@ -8,10 +8,10 @@ import { findPlace, type Place } from "../../../../hub-core/base/config/places.t
 import { withUnit } from "../../../../hub-core/base/config/units.ts";
 import { SERVICE } from "../../../../hub-core/services/declaration/keys.ts";
 
-type Field = Change["fields"][number];
+type Field = DeclarationChange["fields"][number];
 
 /** Leaves out what the user did not write: the defaults of a new service, and the coordinates of a place. */
-export function changedFields({ action, fields }: Change): string[] {
+export function changedFields({ action, fields }: DeclarationChange): string[] {
   const hasPlace = fields.some(({ field, to }) => field === "place" && to !== null);
   const isDefault = ({ field, from, to }: Field): boolean =>
     from === null && to === defaultOf(Reflect.get(SERVICE, field))?.toString();
@@ -33,7 +33,7 @@ export function changedFields({ action, fields }: Change): string[] {
 /** A summary describes every change, and thousands of clusters share a few places. */
 const places = new BoundedMap<string, Place | undefined>(1_024);
 
-function cityMeant(typed: string, fields: Change["fields"]): string {
+function cityMeant(typed: string, fields: DeclarationChange["fields"]): string {
   const place = places.getOrInsertComputed(typed, () => findPlace(typed));
   const latitude = fields.find(({ field }) => field === "coordinates.latitude")?.to;
   // A rollback restores stored coordinates, which an earlier build may have found elsewhere.
@@ -42,7 +42,7 @@ function cityMeant(typed: string, fields: Change["fields"]): string {
 }
 
 /** Names the protection that a site or a service loses. Each loss is one clause, as the guard expects. */
-export function failoverLosses({ action, kind, name, fields }: Change): string[] {
+export function failoverLosses({ action, kind, name, fields }: DeclarationChange): string[] {
   if (action !== "change") return [];
   if (fields.some(({ field, from }) => field === "delivery" && from === "dns"))
     return [
@@ -58,7 +58,7 @@ export function failoverLosses({ action, kind, name, fields }: Change): string[]
     : [];
 }
 
-export function becomesSingleActive({ action, kind, fields }: Change): boolean {
+export function becomesSingleActive({ action, kind, fields }: DeclarationChange): boolean {
   return (
     action === "change" &&
     kind === "service" &&
@@ -66,7 +66,7 @@ export function becomesSingleActive({ action, kind, fields }: Change): boolean {
   );
 }
 
-export function failoverWarnings(change: Change): string[] {
+export function failoverWarnings(change: DeclarationChange): string[] {
   const { name } = change;
   const open = `open WebSockets and streams of ${name} stay with their clusters, also in later changes. Restart the application on each cluster to close them`;
   return (becomesSingleActive(change) ? [open] : failoverLosses(change)).map((line) => `warning: ${line}`);

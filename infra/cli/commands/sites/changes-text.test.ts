@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import type { Change } from "../../../../hub-core/apply/answers.ts";
+import type { DeclarationChange } from "../../../../hub-core/apply/answers.ts";
 import { changeLines } from "./changes-text.ts";
 
-function change(name: string, field: string, to = "2"): Change {
+function change(name: string, field: string, to = "2"): DeclarationChange {
   return { action: "change", kind: "cluster", name, fields: [{ field, from: "1", to }] };
 }
 
-function added(name: string, url: string): Change {
+function added(name: string, url: string): DeclarationChange {
   return { action: "add", kind: "cluster", name, fields: [{ field: "endpoints", from: null, to: url }] };
 }
 
@@ -15,7 +15,7 @@ const FLEET = Array.from({ length: 500 }, (_, i) =>
 );
 
 test("many alike changes are counted with their value, and the few others among them are printed", () => {
-  const changes: Change[] = [
+  const changes: DeclarationChange[] = [
     ...Array.from({ length: 500 }, (_, i) => change(`c${i}`, "version")),
     change("late", "version", "3"),
     change("odd", "priority"),

@@ -1,10 +1,10 @@
 /** The difference that an apply or a rollback prints. */
-import type { Change } from "../../../../hub-core/apply/answers.ts";
+import type { DeclarationChange } from "../../../../hub-core/apply/answers.ts";
 import { counted } from "../../../base/plural.ts";
 import { visibleLine } from "../../visible.ts";
 import { changedFields } from "./changed-fields.ts";
 
-const SIGNS: Readonly<Record<Change["action"], string>> = { add: "+", change: "~", remove: "-" };
+const SIGNS: Readonly<Record<DeclarationChange["action"], string>> = { add: "+", change: "~", remove: "-" };
 const MOST_ALIKE = 20;
 const EXAMPLES = 3;
 /** A value that only this many changes have may be a mistake, so those changes are printed with their names. */
@@ -14,8 +14,8 @@ const MOST_NUMBERS = 20;
 const NUMBER = /\d+/g;
 
 /** Unless `all` is set, many changes of the same kind to the same fields are summarised after a few examples. */
-export function changeLines(changes: readonly Change[], all = false): string[] {
-  const keyOf = ({ action, kind, fields }: Change): string =>
+export function changeLines(changes: readonly DeclarationChange[], all = false): string[] {
+  const keyOf = ({ action, kind, fields }: DeclarationChange): string =>
     [action, kind, ...fields.map(({ field }) => field).sort()].join(" ");
   const groups = all ? [] : [...Map.groupBy(changes, keyOf).values()];
   const replaced = new Map(groups.flatMap(summaryOf));
@@ -30,7 +30,7 @@ function block(headline: string, lines: readonly string[]): string[] {
 }
 
 /** The lines to print in place of each summarised change. The first one gets the summary, which has all their values. */
-function summaryOf(alike: readonly Change[]): [Change, string[]][] {
+function summaryOf(alike: readonly DeclarationChange[]): [DeclarationChange, string[]][] {
   if (alike.length <= MOST_ALIKE) return [];
   // A mistyped name shows up as an addition or a removal.
   const values = alike.map((change) => [
@@ -46,7 +46,7 @@ function summaryOf(alike: readonly Change[]): [Change, string[]][] {
   const usual = described.filter(({ lines }) => lines.every((line) => (counts.get(line) as number) > RARE));
   if (usual.length <= MOST_ALIKE) return [];
   const rest = usual.slice(EXAMPLES);
-  const { action, kind } = alike[0] as Change;
+  const { action, kind } = alike[0] as DeclarationChange;
   const shown = [...countsOf(rest.flatMap(({ lines }) => lines))].map(([line, count]) =>
     count === rest.length ? line : `${line} (${count} of them)`,
   );

@@ -9,8 +9,8 @@ import { operationIn } from "../../consensus/ledger.ts";
 import { Violation } from "../../failure.ts";
 import type { World } from "../../world.ts";
 
-export type Change = Exclude<Action, { readonly kind: "read" }>;
-export type ChangeOutcome = OutcomeOf<Change["kind"]>;
+export type WriteAction = Exclude<Action, { readonly kind: "read" }>;
+export type ChangeOutcome = OutcomeOf<WriteAction["kind"]>;
 
 interface Told {
   readonly value?: Json;
@@ -67,7 +67,7 @@ export class Histories {
   wrote(
     group: GroupId,
     operation: OperationNumber,
-    action: Change,
+    action: WriteAction,
     reply: Reply | null,
     mayHaveBefore: boolean,
   ): ChangeOutcome {
@@ -125,7 +125,7 @@ export class Histories {
   }
 }
 
-function outcomeOf(action: Change, reply: Reply | null): ChangeOutcome {
+function outcomeOf(action: WriteAction, reply: Reply | null): ChangeOutcome {
   if (reply === null) return { kind: "unknown" };
   if (reply.ok) {
     const { version = 0, revision = 0 } = reply.value as Told;

@@ -8,7 +8,7 @@ import { mustBeServed } from "../../consensus/served.ts";
 import { Violation } from "../../failure.ts";
 import type { SimHub } from "../../sim-hub.ts";
 import type { Client } from "./client.ts";
-import type { Change } from "./histories.ts";
+import type { WriteAction } from "./histories.ts";
 
 const KEYS = ["r/0", "r/1", "r/2"] as const;
 /** Values that make a log long enough to be compacted. */
@@ -100,7 +100,7 @@ export class Registers {
   ): void {
     const op = this.#client.histories.nextOperation();
     const value: Json = pad === null ? { op } : { op, pad: "x".repeat(pad) };
-    const action: Change =
+    const action: WriteAction =
       expect === null ? { kind: "write", key, value: op } : { kind: "cas", key, value: op, expect };
     const request = {
       kind: "state-put",
@@ -116,7 +116,7 @@ export class Registers {
     const op = this.#client.histories.nextOperation();
     const seen = this.#seen.get(key);
     const expect = typeof seen === "number" && this.#client.random.below(2) === 0 ? seen : null;
-    const action: Change = { kind: "delete", key, expect };
+    const action: WriteAction = { kind: "delete", key, expect };
     const precondition = expect === null ? {} : { expect: { version: expect } };
     this.#write(
       hub,
@@ -132,7 +132,7 @@ export class Registers {
     hub: SimHub,
     process: string,
     op: number,
-    action: Change,
+    action: WriteAction,
     request: StateRequest,
     done: (written: boolean) => void,
   ): void {

@@ -1,7 +1,7 @@
 /** Places map labels without overlap. Each takes the first free position among its candidates. */
 import type { Point } from "./projection.ts";
 
-export interface Wanted {
+export interface WantedLabel {
   readonly key: string;
   readonly kind: "region" | "distance" | "lost";
   readonly text: string;
@@ -11,7 +11,7 @@ export interface Wanted {
   readonly isOptional: boolean;
 }
 
-export interface Label extends Wanted {
+export interface Label extends WantedLabel {
   readonly at: Point;
 }
 
@@ -22,7 +22,7 @@ const LETTER = { region: 7.6, distance: 6.6, lost: 6.6 } as const;
 const LINE = 15;
 
 export function placeLabels(
-  wanted: readonly Wanted[],
+  wanted: readonly WantedLabel[],
   taken: readonly Box[],
   { width, height }: { width: number; height: number },
 ) {

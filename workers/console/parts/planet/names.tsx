@@ -1,4 +1,4 @@
-import { placeLabels, type Wanted } from "./labels.ts";
+import { placeLabels, type WantedLabel } from "./labels.ts";
 import type { Layout, Mark } from "./layout.ts";
 import type { Point } from "./projection.ts";
 import type { RegionLink } from "./region-link.ts";
@@ -42,7 +42,7 @@ function isSeen({ at: [x, y] }: Mark, { size }: Layout): boolean {
   return x >= 0 && x <= size.width && y >= 0 && y <= size.height;
 }
 
-function regionName(text: string, hubs: readonly Mark[]): Wanted {
+function regionName(text: string, hubs: readonly Mark[]): WantedLabel {
   const xs = hubs.map(({ at }) => at[0]);
   const middle = (Math.min(...xs) + Math.max(...xs)) / 2;
   const top = Math.min(...hubs.map(({ at, radius }) => at[1] - radius));
@@ -63,7 +63,7 @@ function regionName(text: string, hubs: readonly Mark[]): Wanted {
 
 const ALONG = [0.5, 0.42, 0.58, 0.34, 0.66];
 
-function distance(regionLink: RegionLink, layout: Layout): Wanted[] {
+function distance(regionLink: RegionLink, layout: Layout): WantedLabel[] {
   const [from, to] = regionLink.regions.map((name) => layout.centres.get(name));
   const isLost = regionLink.tone === "bad";
   const text = isLost ? "lost" : regionLink.rttMs === null ? "" : `${Math.round(regionLink.rttMs)} ms`;

@@ -1,5 +1,5 @@
 /** Converts watch events and audit entries to one row format. */
-import type { Change } from "../../event-history.ts";
+import type { HistoryEvent } from "../../event-history.ts";
 
 export const KINDS = ["hubs", "clusters", "keys", "audit"] as const;
 
@@ -17,13 +17,13 @@ export interface EventRow {
 }
 
 const KIND_OF = { hubs: "hubs", clusters: "clusters", state: "keys" } as const;
-const HREF_OF: Readonly<Record<Change["kind"], (name: string) => EventRow["href"]>> = {
+const HREF_OF: Readonly<Record<HistoryEvent["kind"], (name: string) => EventRow["href"]>> = {
   hubs: (hub) => ["membership", { hub }],
   clusters: (cluster) => ["map", { cluster }],
   state: (key) => ["state", { key }],
 };
 
-export function ofChange({ id, at, kind, name, was, now, why }: Change): EventRow {
+export function ofChange({ id, at, kind, name, was, now, why }: HistoryEvent): EventRow {
   const what = now === null ? "was removed" : was === null ? "is" : "changed:";
   const about = { at, name, what, was: now === null ? null : was, now, why };
   return { id: `change ${id}`, kind: KIND_OF[kind], ...about, href: HREF_OF[kind](name) };

@@ -2,7 +2,7 @@ import { linkTo, setQuery } from "../../address.ts";
 import { Ago } from "../../parts/ago.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
-import type { Asked, Decision, Question } from "./ask.ts";
+import type { Decision, Question, RouteResult } from "./ask.ts";
 import { capitalised, sideOf } from "./reasons.ts";
 
 const SOURCES = {
@@ -11,7 +11,7 @@ const SOURCES = {
   geographic: "estimated from the distance",
 } as const;
 
-export function Answer({ asked, question }: { asked: Asked; question: Question }) {
+export function Answer({ asked, question }: { asked: RouteResult; question: Question }) {
   const { decision, refusal, madeAt } = asked;
   if (!decision) return <Refusal asked={asked} />;
   const { chosen, alternatives, decision_id, catalog_version } = decision;
@@ -87,7 +87,7 @@ function HubPath({ decision: { path, chosen, path_latency_ms } }: { decision: De
   );
 }
 
-function Refusal({ asked: { refusal } }: { asked: Asked }) {
+function Refusal({ asked: { refusal } }: { asked: RouteResult }) {
   const suggestions = (refusal?.suggestions as string[] | undefined) ?? [];
   return (
     <div class="refusal">

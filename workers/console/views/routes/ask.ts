@@ -31,7 +31,7 @@ export type Decision = InferResponseType<typeof api.route.$get, 200>;
 export type Explanation = NonNullable<Decision["explain"]>;
 type Made = InferResponseType<(typeof api.decisions)[":id"]["$get"], 200>;
 
-export interface Asked {
+export interface RouteResult {
   /** Null if no cluster was chosen. */
   readonly decision: Decision | null;
   readonly explain: Explanation | null;
@@ -42,7 +42,7 @@ export interface Asked {
   readonly says: string;
 }
 
-export async function ask(question: Question, withRanking: boolean): Promise<Asked> {
+export async function ask(question: Question, withRanking: boolean): Promise<RouteResult> {
   const given = Object.entries(question).filter(([, value]) => value !== null && value !== "");
   const query = { ...Object.fromEntries(given), explain: withRanking ? "1" : "0" } as Parameters<
     typeof api.route.$get
@@ -60,13 +60,13 @@ export async function ask(question: Question, withRanking: boolean): Promise<Ask
   }
 }
 
-export async function replay(id: string): Promise<Asked> {
+export async function replay(id: string): Promise<RouteResult> {
   const param = { id };
   const made: Made = await answer(api.decisions[":id"].$get({ param }));
   return answered(await answer(api.decisions[":id"].replay.$post({ param })), made.made_at);
 }
 
-function answered(decision: Decision, madeAt: string | null): Asked {
+function answered(decision: Decision, madeAt: string | null): RouteResult {
   const { chosen, service, position, explain = null } = decision;
   const says = `${service} from ${position.latitude}, ${position.longitude}: ${chosen.cluster_id}, ${Math.round(chosen.expected_latency_ms)} ms`;
   return { decision, explain, position, refusal: null, madeAt, says };

@@ -3,7 +3,7 @@ import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { Ago } from "../../parts/ago.tsx";
 import { Panel } from "../../parts/panel.tsx";
-import type { Asked } from "./ask.ts";
+import type { RouteResult } from "./ask.ts";
 
 interface Turn {
   readonly at: number;
@@ -21,7 +21,7 @@ const MOST = 8;
 const ALIKE_TIMES = 1.1;
 const ALIKE_MS = 4;
 
-export function useChanged(key: string, asked: Asked | null): readonly Turn[] {
+export function useChanged(key: string, asked: RouteResult | null): readonly Turn[] {
   const seen = useSignal<{ readonly key: string; readonly last: Winner | null; readonly turns: readonly Turn[] }>({
     key,
     last: null,
@@ -43,7 +43,7 @@ export function useChanged(key: string, asked: Asked | null): readonly Turn[] {
 }
 
 /** Routing spreads clients over equally good clusters, so a switch between them is not reported as a change. */
-function isAsGood(former: string, { decision, explain }: Asked): boolean {
+function isAsGood(former: string, { decision, explain }: RouteResult): boolean {
   const candidate = explain?.candidates.find(({ cluster_id }) => cluster_id === former);
   if (!decision || !candidate?.eligible || candidate.score === undefined) return false;
   return candidate.score <= decision.chosen.score * ALIKE_TIMES + ALIKE_MS;

@@ -1,8 +1,8 @@
 /** Draws a thick line to the chosen cluster, and thin lines for the hub path and the alternatives. */
 import type { Flow } from "../../parts/planet/flows.tsx";
-import type { Asked } from "./ask.ts";
+import type { RouteResult } from "./ask.ts";
 
-export function flowsOf(asked: Asked | null): Flow[] {
+export function flowsOf(asked: RouteResult | null): Flow[] {
   if (!asked?.decision || !asked.position) return [];
   const from = [asked.position.longitude, asked.position.latitude] as const;
   const { chosen, alternatives, path } = asked.decision;

@@ -9,7 +9,7 @@ import { Waiting } from "../../parts/waiting.tsx";
 import { type Planet, usePlanet } from "../../planet.ts";
 import { useOffered, useServices } from "../../services.ts";
 import { Answer } from "./answer.tsx";
-import { type Asked, ask, NAMES, type Question, replay } from "./ask.ts";
+import { ask, NAMES, type Question, type RouteResult, replay } from "./ask.ts";
 import { Candidates } from "./candidates.tsx";
 import { Changed, useChanged } from "./changed.tsx";
 import { flowsOf } from "./flows.ts";
@@ -49,7 +49,7 @@ function Asking({ question, decision, planet }: { question: Question; decision: 
   const key = decision ?? JSON.stringify(question);
   const size = useOffered().data?.find(({ name }) => name === question.service)?.clusters ?? 0;
   const withRanking = size <= MOST_RANKED || queryParam("ranking") === "all";
-  const { data, problem } = useLive<Asked>(
+  const { data, problem } = useLive<RouteResult>(
     `route ${key} ${withRanking}`,
     () => (decision === null ? ask(question, withRanking) : replay(decision)),
     decision === null ? 3_000 : null,

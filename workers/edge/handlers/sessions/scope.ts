@@ -12,12 +12,12 @@ import { type Telemetry, telemetryOf } from "../../../base/telemetry/index.ts";
 import { type Isolate, isolateOf } from "../../filters/isolate.ts";
 import type { RequestScope } from "../../filters/request-scope.ts";
 import {
-  type Asked,
   Hubs,
   hostedMembers,
   namespaceStubs,
   OtherRegions,
   type Pace,
+  type ReplyFromHub,
   type SessionAccess,
   type StubOf,
 } from "../../hub-client/index.ts";
@@ -117,7 +117,11 @@ export class SessionScope implements RequestScope, SessionAccess {
    * Takes the requests for one strong key, which are most of a session's traffic. They need no timer, because the hub
    * has its own deadline, and no copy, because a stored value never changes.
    */
-  askOwnHub<K extends RequestKind>(group: GroupId, request: RequestOf<K>, caller: Caller): Promise<Asked<K>> | null {
+  askOwnHub<K extends RequestKind>(
+    group: GroupId,
+    request: RequestOf<K>,
+    caller: Caller,
+  ): Promise<ReplyFromHub<K>> | null {
     const { host, groups } = this.#hub;
     if (!OF_ONE_KEY.includes(request.kind) || !groups.includes(group)) return null;
     const asked = this.pace(request, () => this.#ask(host.hubId, { ...request, caller }, this.#client.wait));

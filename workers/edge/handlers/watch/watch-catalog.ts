@@ -11,7 +11,7 @@ import { type CatalogEntry, deleted, isVisible, put } from "../../../../lib/cata
 import { sleep } from "../../../../lib/waits.ts";
 import type { WatchStatus } from "../../../../lib/watch-status.ts";
 import type { Call, EdgeBindings } from "../../filters/edge-env.ts";
-import type { Change } from "../../isolate/watch/changes.ts";
+import type { CatalogEntryChange } from "../../isolate/watch/changes.ts";
 import { changesIn } from "../../isolate/watch/differences.ts";
 import { type CatalogFeed, type Hubs, WAIT_MS } from "../../isolate/watch/feed.ts";
 import {
@@ -89,7 +89,7 @@ function isSelected(entry: CatalogEntry, { kinds, service }: Selection, { env }:
 }
 
 /** A hub has only the present records. It cannot say whether a cluster outside the selection was inside it before. */
-function isClear({ kind, after }: Change, selection: Selection, c: Call): boolean {
+function isClear({ kind, after }: CatalogEntryChange, selection: Selection, c: Call): boolean {
   const isLimited = selection.service !== undefined || (c.env.caller.namespaces ?? null) !== null;
   if (!isLimited || kind === "hubs" || !selection.kinds.includes(kind)) return true;
   return after !== null && isSelected(after, selection, c);
@@ -127,14 +127,19 @@ class CatalogWatch implements Source {
   /** The client's position once `#changes` has been sent. */
   #standing: MirrorPosition;
   /** Changes waiting to be sent. */
-  #changes: readonly Change[];
+  #changes: readonly CatalogEntryChange[];
   /** The position up to which all events have been sent. */
   #position: string;
   /** The rest of the snapshot. Null once it is complete, so that the mirror's old bytes can be freed. */
   #unsent: Iterator<CatalogEntry> | null;
 
   /** `missed` holds the changes between the client's position and the point at which the feed takes over. */
-  constructor(c: Call, selection: Selection, { whole, ...beginning }: Beginning, missed: readonly Change[] = []) {
+  constructor(
+    c: Call,
+    selection: Selection,
+    { whole, ...beginning }: Beginning,
+    missed: readonly CatalogEntryChange[] = [],
+  ) {
     this.#c = c;
     this.#selection = selection;
     this.#o = beginning;
@@ -224,7 +229,7 @@ class CatalogWatch implements Source {
     let bytes = 0;
     let end = 0;
     for (; end < changes.length && bytes < MAX_BATCH_BYTES; end++) {
-      const change = changes[end] as Change;
+      const change = changes[end] as CatalogEntryChange;
       const data = this.#dataOf(change);
       if (data === null) continue;
       bytes += data.length;
@@ -246,7 +251,7 @@ class CatalogWatch implements Source {
    * The event data, or null if the client should not see the change. An entry that leaves the selection appears as
    * deleted.
    */
-  #dataOf({ kind, name, before, after }: Change): string | null {
+  #dataOf({ kind, name, before, after }: CatalogEntryChange): string | null {
     if (!this.#selection.kinds.includes(kind)) return null;
     if (after && isSelected(after, this.#selection, this.#c)) return sharedDataOf(after);
     const wasVisible = before === "unknown" || (before !== null && isSelected(before, this.#selection, this.#c));
@@ -308,7 +313,7 @@ export class CountedHubs implements Hubs {
 }
 
 interface Missed {
-  readonly changes: readonly Change[];
+  readonly changes: readonly CatalogEntryChange[];
   readonly standing: MirrorPosition;
 }
 
@@ -322,6 +327,6 @@ async function missedSince(since: MirrorPosition, hubs: Hubs): Promise<Missed | 
   const { hub_id: hubId, version, whole } = reply.value;
   if (whole !== null || hubId !== since.hubId) return null;
   const standing = { hubId, version };
-  const missed = changesIn(reply.value).map((named): Change => ({ ...named, before: "unknown", standing }));
+  const missed = changesIn(reply.value).map((named): CatalogEntryChange => ({ ...named, before: "unknown", standing }));
   return { changes: missed, standing };
 }

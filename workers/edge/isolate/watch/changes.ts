@@ -2,7 +2,7 @@
 import { MAX_LEAD, type MirrorPosition } from "../../../../hub-core/catalog/mirror/index.ts";
 import type { CatalogEntry } from "../../../../lib/catalog-events.ts";
 
-export interface Change {
+export interface CatalogEntryChange {
   readonly kind: CatalogEntry["kind"];
   readonly name: string;
   readonly before: CatalogEntry | null | "unknown";
@@ -22,7 +22,7 @@ const MAX_STRETCHES = 16;
 const BURST_KEPT_MS = 15_000;
 
 export class Changes {
-  #kept: Change[] = [];
+  #kept: CatalogEntryChange[] = [];
   /** Number of changes dropped from the start of the history. */
   #forgotten = 0;
   #burst = { size: 0, at: 0 };
@@ -35,7 +35,7 @@ export class Changes {
     this.#stretches = [{ from, begins: 0 }];
   }
 
-  add(changes: readonly Omit<Change, "standing">[], standing: MirrorPosition): void {
+  add(changes: readonly Omit<CatalogEntryChange, "standing">[], standing: MirrorPosition): void {
     if (standing.hubId !== this.standing.hubId) {
       // After a failover, `changes` is the difference between the old and the new hub's catalog.
       this.#stretches.push({ from: standing, begins: this.#end });
@@ -53,7 +53,7 @@ export class Changes {
   }
 
   /** The changes after the given position, or null if the history does not cover it. */
-  since({ hubId, version }: MirrorPosition): readonly Change[] | null {
+  since({ hubId, version }: MirrorPosition): readonly CatalogEntryChange[] | null {
     const at = this.#stretches.findLastIndex(({ from }) => from.hubId === hubId && from.version <= version);
     const stretch = this.#stretches[at];
     if (!stretch || (hubId === this.standing.hubId && version > this.standing.version + MAX_LEAD)) return null;
@@ -71,6 +71,6 @@ export class Changes {
   }
 
   #versionAt(n: number): number {
-    return (this.#kept[n - this.#forgotten] as Change).standing.version;
+    return (this.#kept[n - this.#forgotten] as CatalogEntryChange).standing.version;
   }
 }

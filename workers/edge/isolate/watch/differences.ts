@@ -2,10 +2,10 @@
 import type { ClusterView } from "../../../../hub-core/base/machine/catalog-view.ts";
 import { decodeItems, type Item, type Mirror, type MirrorAnswer } from "../../../../hub-core/catalog/mirror/index.ts";
 import { type CatalogEntry, put } from "../../../../lib/catalog-events.ts";
-import type { Change } from "./changes.ts";
+import type { CatalogEntryChange } from "./changes.ts";
 
-type Difference = Omit<Change, "standing">;
-type Named = Pick<Change, "kind" | "name" | "after">;
+type Difference = Omit<CatalogEntryChange, "standing">;
+type Named = Pick<CatalogEntryChange, "kind" | "name" | "after">;
 
 /** All hubs and then all clusters or those of `service`, as they are now. Clusters are decoded only while the result is iterated. */
 export function entriesOf(mirror: Mirror, service?: string): Iterable<CatalogEntry> {

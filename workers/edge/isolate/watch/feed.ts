@@ -10,7 +10,7 @@ import type { AnswerTo, ReplyTo, RequestOf } from "../../../../hub-core/hub/inde
 import type { CatalogEntry } from "../../../../lib/catalog-events.ts";
 import { sleep, within } from "../../../../lib/waits.ts";
 import { type CatalogObserver, FollowedCatalog } from "../../replica/index.ts";
-import { type Change, Changes } from "./changes.ts";
+import { type CatalogEntryChange, Changes } from "./changes.ts";
 import { differencesBetween, differencesFrom, entriesOf } from "./differences.ts";
 
 /** Hub access of the current request. Workers cannot share stubs between requests. */
@@ -102,7 +102,7 @@ export class CatalogFeed implements CatalogObserver {
   }
 
   /** The changes after the given position, or null if this feed does not cover it. */
-  since(standing: MirrorPosition): readonly Change[] | null {
+  since(standing: MirrorPosition): readonly CatalogEntryChange[] | null {
     return this.#changes?.since(standing) ?? null;
   }
 

@@ -263,7 +263,7 @@ export const askedSchema = z
     path: ["cursor"],
     message: "needs exactly one section in `sections`",
   });
-export type Asked = z.output<typeof askedSchema>;
+export type BackupChoices = z.output<typeof askedSchema>;
 
 export const restoreQuerySchema = z.object({
   check: z

@@ -15,9 +15,9 @@ import { proposalBackup, proposalsOf } from "./proposals.ts";
 import { askElsewhere, audited, failedRegions, isHere } from "./reach.ts";
 import { withRetries } from "./retries.ts";
 import {
-  type Asked,
   type AskedPage,
   type Backup,
+  type BackupChoices,
   type BackupPart,
   checksumOf,
   FORMAT,
@@ -33,7 +33,7 @@ import { separateWindows } from "./windows.ts";
 const PAGE_BYTES = 1_024 * 1_024;
 const NO_HUB: readonly ErrorCode[] = ["group_unknown", "region_unreachable"];
 
-export async function takeBackup(c: HubContext, asked: Asked, feature?: BackupPart): Promise<Reply<Backup>> {
+export async function takeBackup(c: HubContext, asked: BackupChoices, feature?: BackupPart): Promise<Reply<Backup>> {
   const listed = await groupsOf(c);
   if (!listed.ok) return listed;
   const known = listed.value;
