@@ -3,8 +3,8 @@ import type { Answer } from "../../../lib/proxy/transport.ts";
 import type { Fault } from "../protocol/protocol.ts";
 
 /**
- * Has a `GatewayCall`, because one header costs less CPU time than four. The application sees no header that begins with this
- * name, and cannot set one.
+ * Has a `GatewayCall`, because one header costs less CPU time than four. The application sees no header that begins
+ * with this name, and cannot set one.
  */
 export const CALL_HEADER = "x-mpreg-tunnel";
 /** Has the `servername` and the `ca` of a `RequestHead`, as a query. */

@@ -169,7 +169,8 @@ export function blankOf(names: readonly string[]): object {
 }
 
 export function struct<F extends Fields>(fields: F): Codec<StructOf<F>> {
-  const [names, codecs] = [Object.keys(fields), Object.values(fields)];
+  const names = Object.keys(fields);
+  const codecs = Object.values(fields);
   const blank = blankOf(names);
   // A new isolate interprets these loops, and an iterator would then allocate an object for each field.
   return {

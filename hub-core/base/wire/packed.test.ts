@@ -5,7 +5,8 @@ import { packedStruct } from "./packed.ts";
 import { NEWEST_VERSION } from "./versions.ts";
 
 const fields = { before: uint, urls: list(text(30_000), 4), after: text(64), note: nullable(text(64)) };
-const [plain, packed] = [struct(fields), packedStruct(fields, ["urls", "note"])];
+const plain = struct(fields);
+const packed = packedStruct(fields, ["urls", "note"]);
 type Value = Decoded<typeof plain>;
 const bytesOf = (value: Value): string => encode(packed, value, NEWEST_VERSION).join();
 
@@ -33,7 +34,8 @@ test("a packed value reads, spreads, clones and encodes like a plain one", async
 test("a replaced field leaves none of its former bytes, after a spread too", async () => {
   await fc.assert(
     fc.property(values, values, (value, { urls, after }) => {
-      const [held, expected] = [packed.pack(value), bytesOf({ ...value, urls, after })];
+      const held = packed.pack(value);
+      const expected = bytesOf({ ...value, urls, after });
       for (const changed of [{ ...held, urls, after }, packed.pack(held, { urls, after })]) {
         expect(bytesOf(changed)).toBe(expected);
         expect(packed.equals(held, changed)).toBe(expected === bytesOf(value));

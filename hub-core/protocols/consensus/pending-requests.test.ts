@@ -21,7 +21,8 @@ function overload(everyMs: number) {
   const pending = new PendingRequests<PendingRequest>();
   const result = { worstMs: 0, flood: 0, modest: 0, most: 0 };
   let clock = 0;
-  for (let [now, id] = [10_000, 0]; now < 15_000; now++) {
+  let id = 0;
+  for (let now = 10_000; now < 15_000; now++) {
     clock = now;
     for (const name of now % 50 === 0 ? (["flood", "flood", "modest"] as const) : (["flood", "flood"] as const)) {
       const askedAt = now;

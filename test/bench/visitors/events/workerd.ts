@@ -24,7 +24,8 @@ const DOOR = `export default {
 
 /** All Workers of Miniflare share their caches. Each data centre therefore gets other names. */
 const inDataCentre = ({ colo }: DataCentre): string => `
-const [open, send] = [caches.open.bind(caches), fetch];
+const open = caches.open.bind(caches);
+const send = fetch;
 caches.open = (name) => open("${colo}-" + name);
 globalThis.fetch = async (input, init) =>
   String(input.url ?? input).endsWith("/cdn-cgi/trace") ? new Response("colo=${colo}\\n") : send(input, init);`;
