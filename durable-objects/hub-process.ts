@@ -8,7 +8,7 @@ import { answered, type Reply } from "../hub-core/base/problem.ts";
 import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
 import { Beat } from "../hub-core/base/time/beat.ts";
 import type { HubId, HubIdentity, Millis } from "../hub-core/base/types.ts";
-import { FEATURES } from "../hub-core/features.ts";
+import { FEATURES, RECORD_KINDS } from "../hub-core/features.ts";
 import type { IncomingRequest } from "../hub-core/hub/contract.ts";
 import { Hub } from "../hub-core/hub/hub.ts";
 import type { Question } from "../hub-core/hub/index.ts";
@@ -107,7 +107,7 @@ export class HubProcess {
     this.#store = new Store(ctx.storage, now, feature.openTables);
     const before = takeCrashReport(config.hub.hubId);
     const isLost = env.MPREG_LOST_HUBS?.split(",").includes(config.hub.hubId) ?? false;
-    const stored = { ...this.#store.load(), isLost, ...(before && { counts: before.counts }) };
+    const stored = { ...this.#store.load(RECORD_KINDS), isLost, ...(before && { counts: before.counts }) };
     const databaseBytes = (): number => ctx.storage.sql.databaseSize;
     this.#freeSpace = new FreeSpace({ disk: env.DISK, databaseBytes, now: Date.now });
     const { protocolVersion } = deployment;

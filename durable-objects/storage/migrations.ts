@@ -12,6 +12,7 @@ import auditArchive from "./migrations/0006_audit_archive.sql";
 import newestRecords from "./migrations/0007_newest_records.sql";
 import traffic from "./migrations/0008_traffic.sql";
 import recentRequests from "./migrations/0009_recent_requests.sql";
+import counts from "./migrations/0010_counts.sql";
 import type { Migration } from "./migrator.ts";
 
 export const migrations: readonly Migration[] = [
@@ -26,4 +27,6 @@ export const migrations: readonly Migration[] = [
   { tag: "0008_traffic", sql: traffic },
   // Version 0.1.0 lacks this one. It would ignore which versions a canary has replaced, and serve them again.
   { tag: "0009_recent_requests", sql: recentRequests, breaksOlderBuilds: true },
+  // Releases up to 0.6.0 create this table outside the migrations, so it may exist.
+  { tag: "0010_counts", sql: counts },
 ];

@@ -2,6 +2,7 @@
 import { customType, index, integer, primaryKey, sqliteTable, text } from "drizzle-orm/sqlite-core";
 import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
 import type { StoredOutcome } from "../../hub-core/base/machine/outbox.ts";
+import type { Counts } from "../../hub-core/base/telemetry/metrics.ts";
 import type { HubIdentity } from "../../hub-core/base/types.ts";
 
 /** Drizzle's blob column needs Node's Buffer, which the platform offers only in compatibility mode. */
@@ -28,12 +29,18 @@ export const identity = sqliteTable("identity", {
   replica: integer().notNull().default(0),
 });
 
-/** The gossip records that this hub has published, encoded and indexed by key. */
+/** The encoded records by key. One column of a row has the record, and `rowOf` in `hub-core/migrations` says which. */
 export const records = sqliteTable("records", {
   key: text().primaryKey(),
   bytes: bytes().notNull(),
-  /** The same record with the fields that older builds cannot read, if a restart needs them. */
   newest: bytes(),
+});
+
+/** A single row with the hub's saved metric counters. */
+export const counts = sqliteTable("counts", {
+  id: integer().primaryKey(),
+  at: integer().notNull(),
+  counts: text({ mode: "json" }).$type<Counts>().notNull(),
 });
 
 export const peers = sqliteTable("peers", {

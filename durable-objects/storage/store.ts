@@ -2,16 +2,17 @@
 import { eq, gt, lte, sql } from "drizzle-orm";
 import { type DrizzleSqliteDODatabase, drizzle } from "drizzle-orm/durable-sqlite";
 import type { Added } from "../../hub-core/base/machine/feature-types.ts";
-import type { StoredIdentity, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
+import type { StoredIdentity, StoredRecords, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
 import type { Millis } from "../../hub-core/base/types.ts";
 import { isAuditKey } from "../../hub-core/base/wire/catalog.ts";
+import type { RecordKind } from "../../hub-core/base/wire/record-kind.ts";
 import type { StoredState } from "../../hub-core/hub/contract.ts";
+import { migrateRecords, type RecordRow, rowOf } from "../../hub-core/migrations/record-rows.ts";
 import { AuditArchive } from "./audit-archive.ts";
-import { CREATE_COUNTS, counts } from "./counts.ts";
 import { migrations } from "./migrations.ts";
 import { migrate } from "./migrator.ts";
 import { RaftLogs } from "./raft-logs.ts";
-import { identity, outcomes, peers, records, usedTokens } from "./schema.ts";
+import { counts, identity, outcomes, peers, records, usedTokens } from "./schema.ts";
 
 /** Primary key in single-row tables. */
 const ONLY_ROW = 1;
@@ -40,7 +41,6 @@ export class Store<Tables extends AddedTables = AddedTables> {
     this.rowsWritten = new CountedRows(storage);
     const { database } = this.rowsWritten;
     migrate(database, migrations, now);
-    database.sql.exec(CREATE_COUNTS);
     this.#storage = storage;
     this.#db = drizzle(database as DurableObjectStorage);
     this.#logs = new RaftLogs(this.#db);
@@ -53,18 +53,13 @@ export class Store<Tables extends AddedTables = AddedTables> {
       .prepare();
   }
 
-  load(): StoredState {
+  /** `kinds` are the kinds of record of the hub's features. */
+  load(kinds: readonly RecordKind[]): StoredState {
     const row = this.#db.select().from(identity).where(eq(identity.id, ONLY_ROW)).get();
     const saved = this.#db.select({ at: counts.at, counts: counts.counts }).from(counts).get() ?? null;
     return {
       identity: row ? withoutRowId(row) : null,
-      records: new Map(
-        this.#db
-          .select()
-          .from(records)
-          .all()
-          .map(({ key, ...record }) => [key, record]),
-      ),
+      records: this.#loadRecords(kinds),
       peers: this.#db
         .select()
         .from(peers)
@@ -82,6 +77,22 @@ export class Store<Tables extends AddedTables = AddedTables> {
       ...this.added.load(saved?.at ?? 0),
       archivedUpTo: this.archive.upTo(),
     };
+  }
+
+  #loadRecords(kinds: readonly RecordKind[]): StoredRecords {
+    const { records, rewrites } = migrateRecords(this.#readRecordRows(), kinds);
+    if (rewrites.length > 0)
+      this.#storage.transactionSync(() => {
+        for (const row of rewrites) this.#putRecord.run(row);
+      });
+    return records;
+  }
+
+  /** Drizzle would read all rows at once, so both forms of every old row would be in memory beside the converted one. */
+  *#readRecordRows(): Generator<RecordRow> {
+    type Row = { key: string; bytes: ArrayBuffer; newest: ArrayBuffer | null };
+    for (const { key, bytes, newest } of this.#storage.sql.exec<Row>("SELECT key, bytes, newest FROM records"))
+      yield { key, bytes: new Uint8Array(bytes), newest: newest && new Uint8Array(newest) };
   }
 
   /** Applies the writes atomically, except that a write's audit record may be stored without its log entry. */
@@ -130,9 +141,9 @@ export class Store<Tables extends AddedTables = AddedTables> {
         return;
       }
       case "record": {
-        const { key, bytes, newest = null } = write;
+        const { key, bytes } = write;
         if (bytes === null) this.#db.delete(records).where(eq(records.key, key)).run();
-        else this.#putRecord.run({ key, bytes, newest });
+        else this.#putRecord.run(rowOf(key, bytes));
         return;
       }
       case "peer": {

@@ -23,7 +23,7 @@ import type {
   StoredIdentity,
   StoredLog,
   StoredOutcome,
-  StoredRecord,
+  StoredRecords,
   StoredWrite,
 } from "../base/machine/outbox.ts";
 import type { Reply } from "../base/problem.ts";
@@ -106,8 +106,8 @@ export interface Crash {
 /** State that must survive an eviction. A hub stores only its own records and fetches the others from its peers. */
 export interface StoredState {
   readonly identity: StoredIdentity | null;
-  /** This hub's own log, by key. */
-  readonly records: ReadonlyMap<string, StoredRecord>;
+  /** In today's format, which `migrateRecords` returns. */
+  readonly records: StoredRecords;
   /** Previously known hubs, which are redialled at startup. */
   readonly peers: readonly HubIdentity[];
   /** Responses to writes by Idempotency-Key, in any order. */

@@ -23,18 +23,14 @@ beforeEach(() => {
 function lossesAfter(changes: Readonly<Record<string, Place | null>>) {
   const hubs = TWO_REGIONS.map(({ id }): StoredHub => {
     const effects = world.trace.flatMap((entry) => (entry.hub === id ? entry.effects : []));
-    const records = new Map<string, Uint8Array | null>();
-    for (const effect of effects)
-      if (effect.kind === "persist" && effect.write.table === "record")
-        records.set(effect.write.key, effect.write.bytes);
-    const { identity, logs } = storedAfter(effects);
+    const { identity, logs, records } = storedAfter(effects);
     const self = storedSelf(records.get("hub") as Uint8Array) as StoredSelf;
     const next = id in changes ? (changes[id] ?? null) : self;
     return {
       self,
       next,
       replica: identity?.replica ?? 0,
-      records: [...records.values()].flatMap((bytes) => bytes ?? []),
+      records,
       logs,
     };
   });
@@ -52,6 +48,13 @@ test("CONFIG-40: a missing hub leaves its clusters, eventual keys and votes behi
   });
   ask("l-west-1", { kind: "shutdown" });
   expect(lossesAfter({ "l-west-1": null })).toEqual({});
+});
+
+test("CONFIG-40: another hub's spare of a drained cluster does not count as that cluster", () => {
+  ask("l-west-1", { kind: "cluster-drain", clusterId: "web-1", draining: true });
+  const { records } = storedAfter(world.trace.flatMap(({ hub, effects }) => (hub === "r-west" ? effects : [])));
+  expect([...records.keys()]).toContain("spare/1");
+  expect(lossesAfter({ "l-west-1": null })).toMatchObject({ "l-west-1": { clusters: 1 } });
 });
 
 test("CONFIG-40: a hub that changes its tier keeps its records, and leaves its vote in the other group behind", () => {

@@ -1,10 +1,10 @@
 /** Reads the storage of stopped hubs, to find what a changed configuration would make unreachable. */
-import type { StoredLog } from "../base/machine/outbox.ts";
+import type { StoredLog, StoredRecords } from "../base/machine/outbox.ts";
 import { downGroupOf, type GroupId, type HubId, type HubIdentity, upGroupOf } from "../base/types.ts";
 import { type Rumor, readStateKey } from "../base/wire/catalog.ts";
 import { DecodeError } from "../base/wire/codec.ts";
 import { GLOBAL_GROUP } from "../base/wire/log.ts";
-import { readStored } from "../catalog/registry/index.ts";
+import { isOwnLogKey, readStored } from "../catalog/registry/index.ts";
 import { applyRest, GroupState, newestLog } from "../protocols/consensus/index.ts";
 import { reservedKeysIn } from "../protocols/reserved-keys/decided-keys.ts";
 import { REGIONS } from "../protocols/reserved-keys/keys.ts";
@@ -19,8 +19,7 @@ export interface StoredHub {
   /** The hub's place in the new configuration, or null if no hub will open this storage. */
   readonly next: Place | null;
   readonly replica: number;
-  /** The encoded records of the hub's own log. */
-  readonly records: readonly Uint8Array[];
+  readonly records: StoredRecords;
   readonly logs: ReadonlyMap<GroupId, StoredLog>;
 }
 
@@ -101,7 +100,8 @@ function replayed(group: GroupId, hubs: readonly StoredHub[]): ReplayedGroup | n
 
 /** The hub's clusters and its contributions to eventual keys. A hub that takes one over stores it under the same key. */
 function heldBy({ records }: StoredHub): Rumor[] {
-  return decoded(records).filter(
+  const ownLog = [...records].flatMap(([key, bytes]) => (isOwnLogKey(key) ? [bytes] : []));
+  return decoded(ownLog).filter(
     ({ body }) => body.kind === "cluster" || (body.kind === "state" && body.contribution !== null),
   );
 }

@@ -63,7 +63,7 @@ test("REG-12: a new disk does not store a stopped canary as running", () => {
   const states = world.trace.slice(since).flatMap(({ hub, effects }) =>
     effects.flatMap((effect) => {
       if (hub !== "b" || effect.kind !== "persist" || effect.write.table !== "record") return [];
-      const stored = effect.write.newest && readStored(effect.write.newest, CANARY_RECORDS);
+      const stored = effect.write.bytes && readStored(effect.write.bytes, CANARY_RECORDS);
       if (!stored || stored instanceof Error || stored.body.kind !== "carried") return [];
       const { run } = stored.body.record as CanaryRecord;
       return run.service === "web" ? [run.state] : [];

@@ -3,7 +3,7 @@ export const USUAL_RULES = {
   lifetime: "lasting",
   expiry: "never",
   isCompacted: false,
-  storage: "whole",
+  isStored: true,
   quota: "catalog",
   reach: "everywhere",
   recovery: "republish",

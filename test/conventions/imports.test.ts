@@ -1,5 +1,6 @@
 import { dirname, matchesGlob } from "node:path";
 import { describe, expect, test } from "vitest";
+import { OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { isTest, type SourceFile, sourceFile, sourceFiles } from "./source-files.ts";
 
 /** Each part of an add-on follows the rules of the folder that it extends, as if it lay at the path on the right. */
@@ -76,9 +77,18 @@ const EXCEPTIONS = [
 ];
 
 /** The layers of the core, lowest first. */
-const LAYERS = ["base", "protocols", "catalog", "admin", "hub", "services", "sites", "apply", "features.ts"].map(
-  (name) => `hub-core/${name}`,
-);
+const LAYERS = [
+  "base",
+  "protocols",
+  "catalog",
+  "migrations",
+  "admin",
+  "hub",
+  "services",
+  "sites",
+  "apply",
+  "features.ts",
+].map((name) => `hub-core/${name}`);
 const FEATURE_LAYERS = ["hub-core/services", "hub-core/sites", "hub-core/apply"];
 const OF_FEATURES = /^(?:hub-core|durable-objects)\/(?:services|sites|apply)\/|^durable-objects\/features\.ts$/;
 /** The state machines that other folders of the core know only by their `index.ts`. */
@@ -89,6 +99,7 @@ const COMPOSERS = [
   "hub-core/hub/",
   "hub-core/features.ts",
   "hub-core/admin/",
+  "hub-core/migrations/",
   ...FEATURE_LAYERS.map((layer) => `${layer}/`),
   "hub-core/catalog/replay/",
   "hub-core/protocols/reserved-keys/",
@@ -107,7 +118,29 @@ const OPEN_TO_INFRA = [
   "hub-core/sites/{dns/answers,dns/text,outside/check,site-hosts}.ts",
   "hub-core/protocols/consensus/{limits,recovery}.ts",
   "hub-core/hub/left-behind.ts",
+  "hub-core/migrations/record-rows.ts",
 ];
+
+/** The readers of data that an earlier release may have stored, and the one file of `migrations` that each may import. */
+const READERS_OF_OLD_DATA: Readonly<Record<string, string>> = {
+  "durable-objects/storage/store.ts": "record-rows.ts",
+  // A changed configuration is checked before the hubs start.
+  "infra/base/runtime/stored-hubs.ts": "record-rows.ts",
+  // No hub's start rewrites a copy in KV, or the slice in another hub's incident.
+  "workers/edge/replica/copy.ts": "catalog-copies.ts",
+  "workers/site/follower.ts": "catalog-copies.ts",
+  "hub-core/services/incidents/kept-decisions.ts": "catalog-copies.ts",
+};
+const MIGRATIONS = "hub-core/migrations";
+/** A field that depends on the version: `since(7, …)`, or `r.version < 7`. */
+const BY_VERSION = /(?<![.\w*])since\(\s*(\w+),|\b[rw]\.version [<>]=? (\w+)(?![\w(])/g;
+
+/** A layout is old if it differs between versions that no peer speaks. A constant would hide the version. */
+function oldLayoutsIn({ text }: SourceFile): string[] {
+  return [...text.matchAll(BY_VERSION)]
+    .filter(([, inCall, inComparison]) => !(Number(inCall ?? inComparison) > OLDEST_VERSION))
+    .map(([found]) => found);
+}
 
 const MODEL = /^test\/(?:copies|histories)\/(?:history|model|check)\.ts$/;
 
@@ -243,6 +276,25 @@ const RULES: readonly Rule[] = [
       ["hub-core/protocols/links/a.ts", 'import { a } from "../../catalog/view/a.ts";'],
       ["hub-core/services/incidents/a.ts", 'import type { A } from "../../sites/outside/a.ts";'],
       ["hub-core/other/a.ts", ""],
+    ],
+  },
+  {
+    title: "only the migrations have an old layout, and only the readers of old data import them",
+    folders: [...CORE, "addons"],
+    offences: exceptTests((file) => {
+      // The codec defines `since`.
+      if (folderOf(file.path) === MIGRATIONS || file.path === "hub-core/base/wire/codec.ts") return [];
+      const allowed = `${MIGRATIONS}/${READERS_OF_OLD_DATA[file.path]}`;
+      const imported = file.imports.filter((target) => folderOf(target) === MIGRATIONS && target !== allowed);
+      return [...imported, ...oldLayoutsIn(file)];
+    }),
+    samples: [
+      ["hub-core/hub/a.ts", 'import { convertRecord } from "../migrations/old-records.ts";'],
+      ["workers/edge/a.ts", 'import { migrateSlice } from "../../hub-core/migrations/catalog-copies.ts";'],
+      ["workers/site/follower.ts", 'import { oldCluster } from "../../hub-core/migrations/routed-layouts.ts";'],
+      ["hub-core/base/wire/a.ts", "leaving: since(7, bool, false),"],
+      ["hub-core/services/a.ts", "replaced: since(\n REPLACED_SINCE, list(name, 7), []),"],
+      ["hub-core/base/wire/a.ts", "if (w.version >= 16) plans.write(w, value);"],
     ],
   },
   {

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Rumor } from "../../hub-core/base/wire/catalog.ts";
 import { Kinds } from "../../hub-core/catalog/registry/records/kinds.ts";
-import { readStoredLog } from "../../hub-core/catalog/registry/records/own-log.ts";
+import { readStoredLog } from "../../hub-core/catalog/registry/records/stored-records.ts";
 import { RECORD_KINDS } from "../../hub-core/features.ts";
 import { until } from "../planet/local-planet.ts";
 import { allReceipts, everyoneAlive, hubsSeenFrom, registration, startTestMessage } from "./answers.ts";
@@ -31,7 +31,7 @@ interface Stored {
 async function stored(hub: string): Promise<Stored> {
   const [identity] = await eu.sql(hub, "SELECT incarnation, seq_ceiling FROM identity");
   const rows = await eu.sql(hub, "SELECT key, hex(bytes) AS bytes FROM records");
-  const bytes = new Map(rows.map((row) => [String(row.key), { bytes: Buffer.from(String(row.bytes), "hex") }]));
+  const bytes = new Map(rows.map((row) => [String(row.key), Buffer.from(String(row.bytes), "hex")]));
   const [log, unreadable] = readStoredLog(bytes, hub, new Kinds(RECORD_KINDS));
   expect(unreadable).toEqual([]);
   return { incarnation: Number(identity?.incarnation), seqCeiling: Number(identity?.seq_ceiling), log };

@@ -6,6 +6,7 @@ import { migrations } from "../../durable-objects/storage/migrations.ts";
 import { migrate } from "../../durable-objects/storage/migrator.ts";
 import type { AuditFilter, AuditPage } from "../../hub-core/admin/audit/index.ts";
 import type { StoredWrite } from "../../hub-core/base/machine/outbox.ts";
+import { RECORD_KINDS } from "../../hub-core/features.ts";
 import type { StoredState } from "../../hub-core/hub/contract.ts";
 import type { TrafficQuery } from "../../hub-core/services/traffic/parts.ts";
 
@@ -13,12 +14,12 @@ export class StorageObject extends DurableObject {
   #opened: Store<TrafficArchive> | null = null;
 
   load(): StoredState {
-    return this.#store().load();
+    return this.#store().load(RECORD_KINDS);
   }
 
   /** The snapshot of the group `global` as text, and the indexes of the entries after it. */
   loadSnapshot(): { readonly text: string; readonly indexes: number[] | undefined } {
-    const log = this.#store().load().logs.get("global");
+    const log = this.#store().load(RECORD_KINDS).logs.get("global");
     return {
       text: new TextDecoder().decode(log?.snapshot ?? undefined),
       indexes: log?.entries.map(({ index }) => index),

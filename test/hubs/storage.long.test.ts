@@ -12,6 +12,7 @@ import type { AuditFilter, AuditPage } from "../../hub-core/admin/audit/index.ts
 import type { ArchivedChange, StoredIdentity, StoredVote, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
 import { recordKeys } from "../../hub-core/base/wire/catalog.ts";
 import type { Replica } from "../../hub-core/base/wire/log.ts";
+import { readStored } from "../../hub-core/catalog/registry/index.ts";
 import type { StoredState } from "../../hub-core/hub/contract.ts";
 import { requestsOf, STEP_MS, type Step, sumOf } from "../../hub-core/services/traffic/figures.ts";
 import { MAX_ROWS_READ, type TrafficPart, type TrafficQuery } from "../../hub-core/services/traffic/parts.ts";
@@ -19,6 +20,7 @@ import type { Span, TrafficRow } from "../../hub-core/services/traffic/rows.ts";
 import { MAX_SERIES } from "../../hub-core/services/traffic/table.ts";
 import { bundleWorker } from "../../infra/base/runtime/bundle.ts";
 import { loadPlatformSettings } from "../../infra/base/runtime/platform-settings.ts";
+import { RECORDS } from "../released/wire-samples.ts";
 import { Storage } from "../simulation/storage.ts";
 
 /** The RPC interface of `storage-object.ts`. */
@@ -215,7 +217,11 @@ const ballot = record<StoredVote>({
 const anyWrite: fc.Arbitrary<StoredWrite> = fc.oneof(
   record({ table: fc.constant("identity" as const), value: identity }),
   record({ table: fc.constant("record" as const), key: fc.constantFrom("a", "b"), bytes: fc.option(bytes) }),
-  record({ table: fc.constant("record" as const), key: fc.constantFrom("a", "b"), bytes, newest: bytes }),
+  record({
+    table: fc.constant("record" as const),
+    key: fc.constantFrom("spare/1", "absent/a"),
+    bytes: fc.option(bytes),
+  }),
   record({ table: fc.constant("raft-vote" as const), group, value: fc.option(ballot) }),
   record({ table: fc.constant("raft-commit" as const), group, index }),
   record({ table: fc.constant("raft-entry" as const), group, index, bytes, commit: fc.nat(6) }),
@@ -256,9 +262,48 @@ test("a database that predates consensus is migrated, keeps its data and has no 
   await hub.sql("INSERT INTO records VALUES ('k', x'0102')");
   const state = await hub.load();
   const identity: StoredIdentity = { incarnation: 5, seqCeiling: 64, firstStartedAt: 1_000, replica: 0 };
-  expect(state).toMatchObject({ identity, records: new Map([["k", { bytes: Uint8Array.of(1, 2) }]]), logs: new Map() });
+  expect(state).toMatchObject({ identity, records: new Map([["k", Uint8Array.of(1, 2)]]), logs: new Map() });
   await hub.write([{ table: "identity", value: { ...identity, replica: 2 ** 48 - 1 } }]);
   expect((await reloaded(hub)).identity?.replica).toBe(2 ** 48 - 1);
+});
+
+test("WIRE-15: a migration of the records that fails at any write loses nothing, and the next start completes it", async () => {
+  const hub = await freshHub();
+  await hub.load();
+  const { bytes } = RECORDS.cluster;
+  const [basic, whole, today] = [7, 15, 17].map((version) => {
+    const body = Object.entries(bytes).findLast(([since]) => Number(since) <= version)?.[1];
+    // The origin h, the sequence number 1, the key k, a normal priority and no expiry.
+    return `${Uint8Array.of(version).toHex()}016801016b0100${body}`;
+  });
+  const keys = ["cluster/a", "cluster/b", "spare/1"];
+  const readRows = () => hub.sql("SELECT key, hex(bytes) AS bytes, hex(newest) AS newest FROM records ORDER BY key");
+  await hub.sql(`INSERT INTO records VALUES ('cluster/a', x'${basic}', x'${whole}'), ('cluster/b', x'${basic}', x'${whole}'),
+    ('spare/1', x'03', x'${whole}'), ('cluster/c', x'${today}', NULL)`);
+  const before = await readRows();
+  for (const key of keys) {
+    await hub.sql(`CREATE TRIGGER full BEFORE UPDATE ON records WHEN NEW.key = '${key}'
+      BEGIN SELECT RAISE(FAIL, 'the disk is full'); END`);
+    await expect(reloaded(hub)).rejects.toThrow("the disk is full");
+    expect(await readRows()).toEqual(before);
+    await hub.sql("DROP TRIGGER full");
+  }
+  const { records } = await reloaded(hub);
+  for (const key of keys)
+    expect(readStored(records.get(key) as Uint8Array, [])).toMatchObject({ body: { clusterId: "a", usedSince: 30 } });
+  const versions = (await readRows()).map((row) =>
+    [row.bytes, row.newest].map((form) => String(form).slice(0, 2)).join(),
+  );
+  expect(versions).toEqual(["11,", "11,", "11,", "00,11"]);
+  expect((await reloaded(hub)).records).toEqual(records);
+});
+
+test("the counts that 0.6.0 has stored outside the migrations are kept", async () => {
+  const hub = await freshHub();
+  await hub.migrateUpTo("0009_recent_requests");
+  await hub.sql("CREATE TABLE counts (id integer PRIMARY KEY NOT NULL, at integer NOT NULL, counts text NOT NULL)");
+  await hub.sql("INSERT INTO counts VALUES (1, 5, '{}')");
+  expect((await hub.load()).counts).toEqual({ at: 5, counts: {} });
 });
 
 test("a log that predates stored commit indexes keeps its entries as uncommitted", async () => {
@@ -277,7 +322,7 @@ test("a log that predates stored commit indexes keeps its entries as uncommitted
   expect((await reloaded(hub)).logs.get("global")?.commit).toBe(1);
 });
 
-test("after a rollback, 0.2.0 opens the current build's database, and 0.1.0 refuses it", async () => {
+test("after a rollback, 0.6.0 opens the current build's database, and 0.1.0 refuses it", async () => {
   const hub = await freshHub();
   const value = { at: 5, counts: {} } as never;
   expect(await hub.write([{ table: "counts", value }])).toBeNull();

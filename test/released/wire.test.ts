@@ -23,10 +23,17 @@ function encodings<T>(codec: Codec<T>, value: T, firstVersion: number): Record<n
   return changes;
 }
 
+/** Leaves out the encodings that only `hub-core/migrations` reads. */
+function supported(bytes: Readonly<Record<number, string>>): Record<number, string> {
+  return Object.fromEntries(
+    Object.entries(bytes).map(([version, text]) => [Math.max(OLDEST_VERSION, Number(version)), text]),
+  );
+}
+
 test.each(Object.entries(RECORDS))("WIRE-12: the record %s keeps its bytes", (kind, { sample, bytes }) => {
   const record = { kind, ...sample };
   const body = kind in CORE_KINDS ? (record as RecordBody) : new Kinds(RECORD_KINDS).carry(record).body;
-  expect(encodings(recordBody, body, 1)).toEqual(bytes);
+  expect(encodings(recordBody, body, OLDEST_VERSION)).toEqual(supported(bytes));
 });
 
 test.each(Object.entries(MESSAGES))("WIRE-12: the message %s keeps its bytes", (kind, { sample, bytes }) => {

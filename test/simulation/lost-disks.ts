@@ -3,12 +3,11 @@
  * disk had must survive if another disk has it. It must also survive if all running hubs have it in memory, unless another
  * hub starts before it is stored again. That hub could answer the recovery with an empty copy.
  */
-import type { StoredRecord } from "../../hub-core/base/machine/outbox.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type HubId } from "../../hub-core/base/types.ts";
 import { type Rumor, recordKeys } from "../../hub-core/base/wire/catalog.ts";
 import { DecodeError } from "../../hub-core/base/wire/codec.ts";
 import { mergeRecords } from "../../hub-core/catalog/registry/conversion/records.ts";
-import { readStored } from "../../hub-core/catalog/registry/records/own-log.ts";
+import { readStored } from "../../hub-core/catalog/registry/records/stored-records.ts";
 import type { SimHub } from "./sim-hub.ts";
 import type { World } from "./world.ts";
 
@@ -99,8 +98,8 @@ function hasRecovered({ storage }: SimHub): boolean {
   return last?.body.kind === "compaction" && last.body.upTo > 0;
 }
 
-function decodeRow(row: StoredRecord | undefined): Rumor[] {
-  const rumor = row && readStored(row.newest ?? row.bytes, []);
+function decodeRow(row: Uint8Array | undefined): Rumor[] {
+  const rumor = row && readStored(row, []);
   return !rumor || rumor instanceof DecodeError ? [] : [rumor];
 }
 

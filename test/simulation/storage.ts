@@ -3,7 +3,7 @@ import type {
   StoredCounts,
   StoredIdentity,
   StoredOutcome,
-  StoredRecord,
+  StoredRecords,
   StoredVote,
   StoredWrite,
 } from "../../hub-core/base/machine/outbox.ts";
@@ -21,7 +21,7 @@ export class Storage {
   #identity: StoredIdentity | null = null;
   #counts: StoredCounts | null = null;
   #trafficJournal: StoredJournal | null = null;
-  readonly #records = new Map<string, StoredRecord>();
+  readonly #records = new Map<string, Uint8Array>();
   readonly #peers = new Map<HubId, HubIdentity>();
   readonly #outcomes = new Map<string, StoredOutcome>();
   readonly #logs = new Map<GroupId, Log>();
@@ -38,7 +38,7 @@ export class Storage {
     return this.#identity;
   }
 
-  get records(): ReadonlyMap<string, StoredRecord> {
+  get records(): StoredRecords {
     return this.#records;
   }
 
@@ -102,7 +102,7 @@ export class Storage {
         return;
       case "record":
         if (write.bytes === null) this.#records.delete(write.key);
-        else this.#records.set(write.key, { bytes: write.bytes.slice(), newest: write.newest?.slice() ?? null });
+        else this.#records.set(write.key, write.bytes.slice());
         return;
       case "counts":
         this.#counts = write.value;

@@ -10,7 +10,8 @@ import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
 import { maxCatalogAgeMs } from "../../hub-core/base/time/freshness.ts";
 import type { ClusterId, Coordinates, DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
-import { fromStoredSlice, holdingOf, toStoredSlice } from "../../hub-core/catalog/mirror/index.ts";
+import { holdingOf, toStoredSlice } from "../../hub-core/catalog/mirror/index.ts";
+import { migrateSlice } from "../../hub-core/migrations/catalog-copies.ts";
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/services/store/feed.ts";
 import { TrafficOutbox } from "../../hub-core/services/traffic/batches.ts";
 import type { SiteRegion } from "../../hub-core/sites/site-hosts.ts";
@@ -61,8 +62,8 @@ export class Follower {
   readonly clock = new IsolateClock();
   readonly leases = new LeaseKeeper(this.clock);
   #catalog: SiteCatalog | null = null;
-  readonly #stored = new StoredCopy<Snapshot>();
-  readonly #shared = new SharedCopy<Snapshot>();
+  readonly #stored = new StoredCopy<Snapshot>(migrateSlice);
+  readonly #shared = new SharedCopy<Snapshot>(migrateSlice);
   #pace = new Pace();
   readonly #steps = new ClockWatch();
   /** When each region has last failed, by its URL. */
@@ -253,7 +254,7 @@ export class Follower {
     // A node drops the previous key within seconds, even if no hub has answered meanwhile.
     const reading = this.#stored
       .read(store, "MPREG_MESH" in env)
-      .then((stored) => stored && !this.#catalog && this.#take(fromStoredSlice(stored), env));
+      .then((stored) => stored && !this.#catalog && this.#take(stored, env));
     await logged(reading, scope);
     return false;
   }

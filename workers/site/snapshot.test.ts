@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
-import { fromStoredSlice, toStoredSlice } from "../../hub-core/catalog/mirror/index.ts";
+import { toStoredSlice } from "../../hub-core/catalog/mirror/index.ts";
 import type { FeedAnswer } from "../../hub-core/services/store/feed.ts";
 import { TestRegion } from "./region.test-helper.ts";
 import { completed, isBehind } from "./snapshot.ts";
@@ -24,7 +24,7 @@ test("ROUTE-99: an isolate that began with an older stored copy takes the cluste
       digests: [],
       unreachable: [],
     });
-    return fromStoredSlice(toStoredSlice(completed(answer, null)));
+    return toStoredSlice(completed(answer, null));
   };
   const older = restoredWith("https://old.example");
   const newer = restoredWith("https://new.example");

@@ -10,7 +10,6 @@ import { addressOf, isDirect, urlOf } from "../../../hub-core/base/network/endpo
 import { hash32 } from "../../../hub-core/base/random.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type Json } from "../../../hub-core/base/types.ts";
 import { METADATA_BYTES } from "../../../hub-core/base/wire/catalog.ts";
-import { causeInText, ejectedInText } from "../../../hub-core/base/wire/causes.ts";
 import type { ClusterAnswer } from "../../../hub-core/catalog/registry/requests/answers.ts";
 import { ConsulError } from "./http.ts";
 import {
@@ -154,18 +153,7 @@ function metadataOf({ name: _, checks, ...service }: Service, { node, checkedBy 
   );
 }
 
-/** Completes the answer of an older hub. */
-function withCauses(cluster: Cluster): Cluster {
-  if (cluster.cause !== undefined) return cluster;
-  const failing = (cluster.failing_endpoints ?? []).map((each) => {
-    const services = ejectedInText(cluster.services, each.reason);
-    return services ? { ...each, services } : each;
-  });
-  return { ...cluster, cause: causeInText(cluster.state, cluster.reason), failing_endpoints: failing };
-}
-
-export function instancesOf(answer: Cluster): Instance[] {
-  const cluster = withCauses(answer);
+export function instancesOf(cluster: Cluster): Instance[] {
   const consul = (cluster.metadata as { readonly consul?: unknown } | null | undefined)?.consul;
   const stored = consul === undefined ? undefined : storedSchema.safeParse(consul).data;
   const [offered] = cluster.services;

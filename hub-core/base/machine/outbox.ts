@@ -49,24 +49,14 @@ export interface StoredLog {
   readonly commit: number;
 }
 
-/** An encoded `Rumor` of the hub's own log. */
-export interface StoredRecord {
-  /** In a wire version that older builds can read. */
-  readonly bytes: Uint8Array;
-  /** The same rumor with the fields that were added since. */
-  readonly newest?: Uint8Array | null | undefined;
-}
+/** Encoded rumors by key: the hub's own log, and the records that it keeps for itself. */
+export type StoredRecords = ReadonlyMap<string, Uint8Array>;
 
 export type StoredWrite =
   | Added<"write">
   | { readonly table: "identity"; readonly value: StoredIdentity }
-  /** Stores a `StoredRecord`. Null deletes it. */
-  | {
-      readonly table: "record";
-      readonly key: string;
-      readonly bytes: Uint8Array<ArrayBuffer> | null;
-      readonly newest?: Uint8Array<ArrayBuffer>;
-    }
+  /** Stores one of the `StoredRecords`. Null deletes it. */
+  | { readonly table: "record"; readonly key: string; readonly bytes: Uint8Array<ArrayBuffer> | null }
   | { readonly table: "peer"; readonly hubId: HubId; readonly value: HubIdentity | null }
   /** Replaces the stored metrics. */
   | { readonly table: "counts"; readonly value: StoredCounts }

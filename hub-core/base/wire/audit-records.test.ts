@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
-import { Kinds } from "../../catalog/registry/records/kinds.ts";
-import { AUDIT_SINCE, type AuditRecord } from "./audit-records.ts";
+import type { AuditRecord } from "./audit-records.ts";
 import { type Rumor, rumor } from "./catalog.ts";
 import { decode, encode } from "./codec.ts";
 import { NEWEST_VERSION } from "./versions.ts";
@@ -27,10 +26,6 @@ const told: Rumor = {
   body: { kind: "audit", ...record },
 };
 
-test("AUDIT-6: an audit record round-trips, and becomes a placeholder withdrawal in version 2", () => {
+test("AUDIT-6: an audit record round-trips", () => {
   expect(decode(rumor, encode(rumor, told, NEWEST_VERSION), NEWEST_VERSION)).toEqual(told);
-  const before = AUDIT_SINCE - 1;
-  const heard = decode(rumor, encode(rumor, told, before), before) as Rumor;
-  expect(heard).toEqual({ ...told, body: { kind: "withdrawn", incarnation: 0 } });
-  expect(new Kinds([]).isUncarried(heard)).toBe(true);
 });

@@ -1,8 +1,4 @@
-/**
- * The causes of a cluster's failure. Before protocol version 14, only the text of a reason had them. This file converts
- * such texts, and no other code reads one.
- */
-import type { ClusterRecord } from "./catalog.ts";
+/** The causes of a cluster's failure, and the texts that explain them. */
 
 export const CAUSES = ["heartbeat", "check", "probe", "service", "agent"] as const;
 export type Cause = (typeof CAUSES)[number];
@@ -15,7 +11,7 @@ export type EndpointCause = (typeof ENDPOINT_CAUSES)[number];
 export const CHECK_FAILURES = ["down", "degraded"] as const;
 export type CheckFailure = (typeof CHECK_FAILURES)[number];
 
-/** The beginning of the reason for each cause. Older builds depend on these texts. */
+/** The beginning of the reason for each cause. */
 export const REASONS = {
   heartbeat: "no heartbeat",
   check: "check: ",
@@ -49,30 +45,4 @@ export function positionsOf(services: Services, names: readonly string[]): strin
 export function namesAt(services: Services, positions: string): string[] {
   const isSet = (at: number): boolean => ((Number.parseInt(positions.charAt(at >> 2), 16) >> (at & 3)) & 1) === 1;
   return services.flatMap(({ name }, at) => (isSet(at) ? name : []));
-}
-
-export function causeInText(state: string, reason: string): Cause | null {
-  if (state !== "critical" && state !== "warning") return null;
-  return CAUSES.find((cause) => reason.startsWith(REASONS[cause])) ?? null;
-}
-
-/** Returns null unless the reason is that of an ejection. */
-export function ejectedInText(services: Services, reason: string): string[] | null {
-  if (reason.startsWith(BY_POSITION)) return namesAt(services, reason.slice(BY_POSITION.length));
-  return reason.startsWith(REASONS.ejection) ? reason.slice(REASONS.ejection.length).split(", ") : null;
-}
-
-/** Completes a record of an older version. */
-export function withCausesInText(record: ClusterRecord): ClusterRecord {
-  const { state, reason, services } = record;
-  const cause = causeInText(state, reason);
-  if (cause === null && record.failingEndpoints.length === 0) return record;
-  const hasFailed = state === "critical" && (cause === "check" || cause === "probe");
-  const failingEndpoints = record.failingEndpoints.map(({ index, reason }) => {
-    const names = ejectedInText(services, reason);
-    const cause = ENDPOINT_CAUSES.find((each) => reason.startsWith(REASONS[each])) ?? "service";
-    return { index, reason, cause, ejected: names ? positionsOf(services, names) : "" };
-  });
-  const checkFailure = hasFailed ? (isDegraded(reason) ? "degraded" : "down") : null;
-  return { ...record, cause, checkFailure, agent: cause === "agent" ? "awaited" : "none", failingEndpoints };
 }

@@ -186,7 +186,10 @@ export function struct<F extends Fields>(fields: F): Codec<StructOf<F>> {
   };
 }
 
-/** A field added in protocol `version`. Older versions omit it, and it then decodes as `absent`. */
+/**
+ * A field added in protocol `version`. Older versions omit it, and it then decodes as `absent`. When no peer speaks those
+ * any more, the call moves into `migrations`.
+ */
 export function since<T>(version: number, codec: Codec<T>, absent: T): Codec<T> {
   return {
     write: (w, value) => {
@@ -202,8 +205,6 @@ export interface Variant<F> {
   readonly fields: F;
   /** Replaces the plain struct of `kind` and the fields. */
   readonly layout?: Codec<unknown>;
-  /** Derives the fields that a value lacks if it was written in a version `below` this one. */
-  readonly older?: { readonly below: number; complete(value: never): unknown };
 }
 
 export function variant<F extends Fields>(tag: number, fields: F): Variant<F> {
@@ -222,12 +223,12 @@ export function constant<const T>(value: T): Codec<T> {
 /** A discriminated union on `kind`. */
 export function union<V extends Readonly<Record<string, Variant<Fields>>>>(variants: V): Codec<UnionOf<V>> {
   const byKind = new Map<string, { readonly tag: number; readonly body: Codec<unknown> }>();
-  const byTag = new Map<number, Codec<unknown>["read"]>();
-  for (const [kind, { tag, fields, layout, older }] of Object.entries(variants)) {
+  const byTag = new Map<number, Codec<unknown>>();
+  for (const [kind, { tag, fields, layout }] of Object.entries(variants)) {
     if (byTag.has(tag)) throw new Error(`tag ${tag} is used twice`);
     const body: Codec<unknown> = layout ?? struct({ kind: constant(kind), ...fields });
     byKind.set(kind, { tag, body });
-    byTag.set(tag, (r) => (older && r.version < older.below ? older.complete(body.read(r) as never) : body.read(r)));
+    byTag.set(tag, body);
   }
   return {
     write: (w, value) => {
@@ -238,9 +239,9 @@ export function union<V extends Readonly<Record<string, Variant<Fields>>>>(varia
     },
     read: (r) => {
       const tag = r.u8();
-      const read = byTag.get(tag);
-      if (!read) throw new DecodeError(`unknown tag ${tag}`);
-      return read(r) as UnionOf<V>;
+      const body = byTag.get(tag);
+      if (!body) throw new DecodeError(`unknown tag ${tag}`);
+      return body.read(r) as UnionOf<V>;
     },
   };
 }

@@ -1,8 +1,7 @@
 /** The part of a record that can grow without a new protocol version. */
 import { isSame } from "../json/shared-values.ts";
-import { bytes, type Codec, encode, type Fields, Reader, type StructOf, since } from "./codec.ts";
+import { bytes, type Codec, encode, type Fields, Reader, type StructOf } from "./codec.ts";
 import { stringOf } from "./packed.ts";
-import { EXTENSIONS_SINCE } from "./versions.ts";
 
 const envelope = bytes(1_024);
 
@@ -27,7 +26,7 @@ export function extension<F extends Fields>(fields: F, absent: NoInfer<Extension
       return { ...value, unknown: stringOf(r.view(r.remaining)) } as Extension<F>;
     },
   };
-  const prefixed: Codec<Extension<F>> = {
+  return {
     write: (w, value) => (value === absent ? w.u8(0) : envelope.write(w, encode(content, value, w.version))),
     read: (r) => {
       if (r.next > 0) return content.read(new Reader(envelope.read(r), r.version));
@@ -35,5 +34,4 @@ export function extension<F extends Fields>(fields: F, absent: NoInfer<Extension
       return absent;
     },
   };
-  return since(EXTENSIONS_SINCE, prefixed, absent);
 }

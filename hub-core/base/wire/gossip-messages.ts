@@ -1,6 +1,5 @@
 import { id, load, MAX_SERVICES, rtt, rumor } from "./catalog.ts";
-import { bool, type Decoded, list, nullable, since, struct, text, uint, variant } from "./codec.ts";
-import { LEAN_SINCE } from "./versions.ts";
+import { bool, type Decoded, list, nullable, struct, text, uint, variant } from "./codec.ts";
 
 export const MAX_RUMORS = 1_024;
 const MAX_IDS = 1_024;
@@ -14,7 +13,7 @@ const MAX_RECEIPTS = 256;
 const ack = struct({ upTo: uint, mask: uint });
 
 /** True if the sender has left out the details of this log, so that only its outline can become complete. */
-const isOutline = since(LEAN_SINCE, bool, false);
+const isOutline = bool;
 
 /**
  * A pushed rumor. `hops` is its hop count on arrival. `seq` − `gap` is the origin's preceding relevant update, so a
@@ -43,7 +42,7 @@ export const gossipMessages = {
   /** Requests an acknowledgement of all messages up to `number`. Those that it does not cover are lost. */
   "gossip-sent": variant(35, { number: uint }),
   /** Hash of the sender's version vector. The receiver responds only if its own hash differs. */
-  "gossip-digest": variant(36, { first: uint, second: uint, isLean: since(LEAN_SINCE, bool, false) }),
+  "gossip-digest": variant(36, { first: uint, second: uint, isLean: bool }),
   /** One page of the sender's version vector, for the origin ids in (after, through]. Null means unbounded. */
   "gossip-vector": variant(37, { after: nullable(id), through: nullable(id), entries: vectorEntries }),
   /** Requests the page of the version vector that follows origin `after`. */

@@ -9,7 +9,6 @@ import {
   oneOf,
   type Reader,
   scaled,
-  since,
   struct,
   uint,
   union,
@@ -59,7 +58,7 @@ export const memberUpdate = union({
     joining: bool,
     coordinate: nullable(networkCoordinate),
     /** Set if the hub is an acting coordinator that replaces its parent in this group. Null for regular members. */
-    standsIn: since(2, nullable(leadership), null),
+    standsIn: nullable(leadership),
   }),
   suspect: variant(2, {
     hubId: id,

@@ -41,7 +41,7 @@ interface Recovery<B> {
 export interface RecordRules<B = object> {
   /** Identifies the kind on the wire, and is never reused. */
   readonly tag: number;
-  /** The first protocol version. Older peers get a withdrawal instead, so that their version vectors still advance. */
+  /** The first supported protocol version. Older peers get a withdrawal instead, so that their version vectors still advance. */
   readonly since: number;
   /** A text is the key of a hub's only record of this kind. Hubs reject a record under any other key. */
   readonly key: string | Slots | OpenKeys<B>;
@@ -53,8 +53,8 @@ export interface RecordRules<B = object> {
   readonly lifetime: "withdrawable" | "lasting" | "history";
   /** True if a compaction voids the record, because a hub that is away can miss its removal (REG-101). */
   readonly isCompacted: boolean;
-  /** The form that the origin stores. `basic` saves the search for fields after protocol version 7, and loses them. */
-  readonly storage: "none" | "basic" | "whole";
+  /** False if the origin makes the record again after a restart. */
+  readonly isStored: boolean;
   readonly quota: "catalog" | "state" | "audit" | OwnQuota;
   /** Every hub gets every record. `abroad` reduces it for the local hubs of other regions. */
   readonly reach: "everywhere" | { abroad(body: B): B };

@@ -20,7 +20,7 @@ const said = (body: RecordBody, key = recordKeys.state("1", "x/y")): Rumor => ({
   body,
 });
 
-test("STATE-22: state records round-trip, and become withdrawals in version 1", () => {
+test("STATE-22: state records round-trip", () => {
   for (const record of [
     said({ kind: "state", contribution: WORD, saidIn: 2 ** 48 - 1 }),
     said({ kind: "state", contribution: null, saidIn: 1 }),
@@ -30,8 +30,6 @@ test("STATE-22: state records round-trip, and become withdrawals in version 1", 
     ),
   ]) {
     expect(decode(rumor, encode(rumor, record, NEWEST_VERSION), NEWEST_VERSION)).toEqual(record);
-    const free = { ...record, body: { kind: "withdrawn", incarnation: 0 } };
-    expect(decode(rumor, encode(rumor, record, 1), 1)).toEqual(free);
   }
 });
 

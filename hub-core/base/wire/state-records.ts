@@ -5,11 +5,6 @@
 import { isJson } from "../json/is-json.ts";
 import { type Codec, type Decoded, DecodeError, list, oneOf, struct, text, uint } from "./codec.ts";
 
-/**
- * First protocol version with state records. Older peers get a withdrawal instead, so that their version vectors still
- * advance.
- */
-export const STATE_SINCE = 2;
 /** Maximum encoded size of a contribution. With its header, it fits into the smallest configurable message. */
 export const MAX_CONTRIBUTION_BYTES = 24_576;
 const ACTOR_BYTES = 144;

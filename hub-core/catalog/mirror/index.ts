@@ -2,7 +2,7 @@
 
 export { Follower } from "./follower.ts";
 export { HeldClusters } from "./held-clusters.ts";
-export { decodeItems, encodeItems, type Item } from "./items.ts";
+export { decodeItems, encodeItems, ITEM_VARIANTS, type Item } from "./items.ts";
 export { Majority } from "./minority.ts";
 export { Mirror } from "./mirror.ts";
 export {
@@ -26,4 +26,4 @@ export {
   keepLastResorts,
   type SliceUpdate,
 } from "./slice-updates.ts";
-export { fromStoredSlice, type Supplement, toStoredMirror, toStoredSlice, toUnitedMirror } from "./stored-form.ts";
+export { toStoredMirror, toStoredSlice, toUnitedMirror } from "./stored-form.ts";

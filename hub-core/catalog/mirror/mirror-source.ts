@@ -17,7 +17,6 @@ import {
   latencyName,
   linksItem,
 } from "./items.ts";
-import type { Supplement } from "./stored-form.ts";
 
 export interface MirrorRequest {
   /** The edge's current catalog version, or null if it has no catalog yet. */
@@ -71,8 +70,6 @@ export interface MirrorAnswer {
   /** A snapshot of the catalog, or null if `changes` suffices. `changes` is applied after the snapshot. */
   readonly whole: Uint8Array<ArrayBuffer> | null;
   readonly changes: Uint8Array<ArrayBuffer>;
-  /** Only in a stored snapshot. */
-  readonly supplement?: Supplement;
   /** Confirms `withConsul`, which hubs of older builds ignore. */
   readonly with_consul?: boolean;
   /**

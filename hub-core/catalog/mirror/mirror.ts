@@ -7,7 +7,6 @@ import { ChangeJournal } from "../view/change-journal.ts";
 import { HeldClusters } from "./held-clusters.ts";
 import { decodeItems, type Item, latencyName } from "./items.ts";
 import type { MirrorAnswer, MirrorPosition } from "./mirror-source.ts";
-import { readSupplement } from "./stored-form.ts";
 
 const JOURNAL_ENTRIES = 4_096;
 
@@ -39,7 +38,6 @@ export class Mirror implements CatalogView {
     this.#changedAt = answer.changed_at;
     for (const item of decodeItems(answer.whole ?? answer.changes, answer.protocol_version)) this.#take(item);
     if (answer.whole) for (const item of decodeItems(answer.changes, answer.protocol_version)) this.#take(item);
-    for (const item of readSupplement(answer.supplement)) this.#take(item);
     this.#journal = new ChangeJournal(JOURNAL_ENTRIES, answer.version);
   }
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
-import { recordKeys, rumor as rumorCodec } from "../../base/wire/catalog.ts";
-import { encode } from "../../base/wire/codec.ts";
+import { recordKeys } from "../../base/wire/catalog.ts";
 import type { World } from "./federation.test-helper.ts";
+import { storedForm } from "./records/stored-records.ts";
 import { federation } from "./requests/requests.test-helper.ts";
 
 const DAY = 86_400_000;
@@ -122,8 +122,7 @@ test("REG-100: a tombstone that an older build stored with an expiry still suppr
     usedSince: 0,
   } as const;
   const about = { origin: "r1-l1", seq: node.seqCeiling - 1, key: "cluster/a", priority: "urgent" } as const;
-  const bytes = Uint8Array.of(3, ...encode(rumorCodec, { ...about, expiresAt: world.now + DAY, body }, 3));
-  node.stored.set(about.key, { bytes });
+  node.stored.set(about.key, storedForm({ ...about, expiresAt: world.now + DAY, body }));
   world.leap(45 * DAY);
   for (const hub of world.nodes.keys()) world.start(hub);
   world.run(10_000);

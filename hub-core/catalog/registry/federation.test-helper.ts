@@ -14,7 +14,6 @@ import type {
   Notice,
   Outbox,
   StoredOutcome,
-  StoredRecord,
   StoredWrite,
 } from "../../base/machine/outbox.ts";
 import { Random } from "../../base/random.ts";
@@ -53,7 +52,7 @@ export interface Node {
   incarnation: number;
   seqCeiling: number;
   firstStartedAt: Millis | null;
-  readonly stored: Map<string, StoredRecord>;
+  readonly stored: Map<string, Uint8Array>;
   readonly outcomes: Map<string, StoredOutcome>;
   readonly checks: Check[];
   readonly published: Rumor[];
@@ -431,6 +430,6 @@ function persist(node: Node, write: StoredWrite): void {
     else node.outcomes.delete(write.key);
   }
   if (write.table !== "record") return;
-  if (write.bytes) node.stored.set(write.key, { bytes: write.bytes, newest: write.newest });
+  if (write.bytes) node.stored.set(write.key, write.bytes);
   else node.stored.delete(write.key);
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Rumor } from "../../base/wire/catalog.ts";
-import { readStored, SPARE_PREFIX, spareBytes } from "./records/own-log.ts";
+import { readStored, SPARE_PREFIX } from "./records/stored-records.ts";
 import { federation } from "./requests/requests.test-helper.ts";
 
 const OWNER = "r1-l1";
@@ -79,8 +79,7 @@ describe.each([
     const { world, decide, states, recoverFromSibling } = setUp();
     const countSpares = (): number =>
       [...world.node("r2").stored].filter(
-        ([row, stored]) =>
-          row.startsWith(SPARE_PREFIX) && "clusterId" in (readStored(spareBytes(stored), []) as Rumor).body,
+        ([row, stored]) => row.startsWith(SPARE_PREFIX) && "clusterId" in (readStored(stored, []) as Rumor).body,
       ).length;
     world.run(5_000);
     const before = countSpares();

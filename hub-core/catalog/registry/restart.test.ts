@@ -1,11 +1,13 @@
 import { describe, expect, test } from "vitest";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
+import type { HubRecord } from "../../base/wire/catalog.ts";
 import { type Rumor, recordKeys, rumor as rumorCodec } from "../../base/wire/catalog.ts";
 import { decode, encode } from "../../base/wire/codec.ts";
-import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import { NEWEST_VERSION, RELEASED_VERSION } from "../../base/wire/versions.ts";
 import { World } from "./federation.test-helper.ts";
 import { hub, planet } from "./planet.test-helper.ts";
 import { SEQ_BLOCK } from "./records/own-log.ts";
+import { isOwnLogKey, readStored, storedForm } from "./records/stored-records.ts";
 
 test("REG-11: no number is used twice, whatever is stored between", () => {
   const world = new World({ hubs: [hub("h", "local", "r", null)] });
@@ -125,14 +127,50 @@ test("REG-13: the previous build can read the stored log after a rollback", () =
   const node = world.node("r1-l1");
   node.registry.selfRecords.setDraining(true, contextAt(world.now, world.outbox(node)));
   world.run(2_000);
-  const before = node.stored.get("hub")?.bytes[0] as number;
-  expect(before).toBeLessThan(NEWEST_VERSION);
-  for (const [key, { bytes }] of node.stored) {
-    expect(bytes[0], key).toBe(before);
-    expect(decode(rumorCodec, bytes.subarray(1), before), key).toMatchObject({ key, origin: "r1-l1" });
+  for (const [key, bytes] of node.stored) {
+    expect(bytes[0], key).toBe(RELEASED_VERSION);
+    const expected = isOwnLogKey(key) ? { key, origin: "r1-l1" } : { origin: expect.any(String) };
+    expect(decode(rumorCodec, bytes.subarray(1), RELEASED_VERSION), key).toMatchObject(expected);
   }
-  const hubRecord = decode(rumorCodec, node.stored.get("hub")?.bytes.subarray(1) ?? new Uint8Array(), before);
+  const hubRecord = decode(rumorCodec, node.stored.get("hub")?.subarray(1) ?? new Uint8Array(), RELEASED_VERSION);
   expect(hubRecord).toMatchObject({ body: { kind: "hub", draining: true } });
+});
+
+test.each([false, true])("WIRE-15: a restart ends the roles in a hub's stored record (leaving: %s)", (leaving) => {
+  const world = new World({ hubs: planet(1, 2) });
+  world.run(100);
+  const node = world.node("r1-l1");
+  const stored = readStored(node.stored.get("hub") as Uint8Array, []) as Rumor;
+  world.kill("r1-l1");
+  const dataCentre = { code: "FRA", coordinates: { latitude: 50, longitude: 8 } };
+  const roles = { leaving, keepsVote: leaving, isLean: true, declaredStamp: 9, dataCentre };
+  node.stored.set("hub", storedForm({ ...stored, body: { ...(stored.body as HubRecord), ...roles } }));
+  world.start("r1-l1");
+  const fresh = {
+    leaving: false,
+    keepsVote: false,
+    isLean: false,
+    declaredStamp: 0,
+    dataCentre: null,
+    draining: false,
+  };
+  expect(world.registry("r1-l1").catalog.hub("r1-l1")?.record).toMatchObject(fresh);
+  world.run(2_000);
+  expect(world.registry("r1-l2").catalog.hub("r1-l1")?.record).toMatchObject(fresh);
+});
+
+test.each(["leaving", "stopping"] as const)("WIRE-15: a hub that was %s takes clusters after its restart", (how) => {
+  const world = new World({ hubs: planet(1, 2) });
+  world.run(100);
+  const node = world.node("r1-l1");
+  node.registry.selfRecords.setDraining(how, contextAt(world.now, world.outbox(node)));
+  world.run(2_000);
+  const seen = () => world.registry("r1-l2").catalog.hub("r1-l1")?.record;
+  expect(seen()).toMatchObject({ leaving: true, draining: true });
+  world.kill("r1-l1");
+  world.start("r1-l1");
+  world.run(2_000);
+  expect(seen()).toMatchObject({ leaving: false, keepsVote: false, draining: false });
 });
 
 test("REG-12: a hub that lost its storage gets its log back from its peers, above every number they have seen", () => {
@@ -229,7 +267,7 @@ test("REG-77: stored placeholders are deleted and leave no gap at peers", () => 
   const node = world.node("r1-l1");
   world.kill("r1-l1");
   const rumor = uncarried("r1-l1", node.seqCeiling);
-  node.stored.set(rumor.key, { bytes: Uint8Array.of(NEWEST_VERSION, ...encode(rumorCodec, rumor, NEWEST_VERSION)) });
+  node.stored.set(rumor.key, Uint8Array.of(NEWEST_VERSION, ...encode(rumorCodec, rumor, NEWEST_VERSION)));
   node.seqCeiling += 1;
   world.start("r1-l1");
   world.run(30_000);
@@ -454,8 +492,8 @@ test("a stored record that cannot be read is reported, counted and removed", () 
   const world = new World({ hubs: [hub("h", "local", "r", null)] });
   world.register("h", "a");
   world.kill("h");
-  world.node("h").stored.set("cluster/b", { bytes: new Uint8Array([2, 255, 255]) });
-  world.node("h").stored.set("cluster/c", { bytes: new Uint8Array() });
+  world.node("h").stored.set("cluster/b", new Uint8Array([2, 255, 255]));
+  world.node("h").stored.set("cluster/c", new Uint8Array());
   world.start("h");
   expect([...world.node("h").stored.keys()].sort()).toEqual(["cluster/a", "hub"]);
   expect(world.node("h").metrics.value("registry_stored_records_unreadable_total")).toBe(2);

@@ -1,8 +1,5 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { type RecordBody, recordBody } from "../../base/wire/catalog.ts";
-import { decode, encode } from "../../base/wire/codec.ts";
-import { EVIDENCE_SINCE } from "../../base/wire/versions.ts";
 import { mapMs } from "./cable-distance.ts";
 import { type CallerReport, CallerVotes, MAX_VOTED_PAIRS } from "./caller-votes.ts";
 import { EVIDENCE_MS, MAX_PATHS } from "./evidence.ts";
@@ -64,16 +61,6 @@ test("LAT-4: the times of other clusters in a report do not change a cluster's t
   const vote = voting();
   const times = { madrid: 230, warsaw: 240 };
   expect([...vote("a", times), ...vote("b", times)].map(({ rttMs }) => rttMs)).toEqual([230, 240]);
-});
-
-test("LAT-4: an older hub gets a withdrawal, because it would apply the time to other services", () => {
-  const vote = voting();
-  const [record] = [...vote("a", { madrid: 50 }), ...vote("b", { madrid: 50 })];
-  const received = (version: number) => decode(recordBody, encode(recordBody, record as RecordBody, version), version);
-  expect([received(EVIDENCE_SINCE), received(EVIDENCE_SINCE - 1)]).toEqual([
-    record,
-    { kind: "withdrawn", incarnation: 0 },
-  ]);
 });
 
 test("LAT-10: a time is renewed while two callers report it, and not by one alone", () => {

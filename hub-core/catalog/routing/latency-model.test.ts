@@ -204,21 +204,18 @@ describe("links between hubs", () => {
     expect(kinds(120_000)).toEqual(["report", undefined, undefined]);
   });
 
-  test.each([NEWEST_VERSION - 1, NEWEST_VERSION])(
-    "LAT-5: a hub's link counts for the data centre in which it runs, also in a slice of version %i",
-    (protocol) => {
-      const catalog = linked(catalogOf("dublin"), "saoPaulo", "dublin", 400);
-      const record = hubRecord({ coordinates: AT.saoPaulo, dataCentre: { code: "MIA", coordinates: AT.miami } });
-      catalog.putHub({ ...hubView({ hubId: "hub-saoPaulo", at: AT.saoPaulo, region: "sa" }), record });
-      const copy = new SliceCopy();
-      const sections = new SliceSource(catalog).sections(["api"], null, protocol);
-      copy.apply({ sections, protocol_version: protocol, changed_at: 0 });
-      for (const router of [routerOver(catalog), routerOver(copy.mirror)]) {
-        expect(explained(router, AT.saoPaulo).evidence.dublin).toBeUndefined();
-        expect(explained(router, AT.miami).evidence.dublin?.kind).toBe("link");
-      }
-    },
-  );
+  test("LAT-5: a hub's link counts for the data centre in which it runs, also in a slice", () => {
+    const catalog = linked(catalogOf("dublin"), "saoPaulo", "dublin", 400);
+    const record = hubRecord({ coordinates: AT.saoPaulo, dataCentre: { code: "MIA", coordinates: AT.miami } });
+    catalog.putHub({ ...hubView({ hubId: "hub-saoPaulo", at: AT.saoPaulo, region: "sa" }), record });
+    const copy = new SliceCopy();
+    const sections = new SliceSource(catalog).sections(["api"], null, NEWEST_VERSION);
+    copy.apply({ sections, protocol_version: NEWEST_VERSION, changed_at: 0 });
+    for (const router of [routerOver(catalog), routerOver(copy.mirror)]) {
+      expect(explained(router, AT.saoPaulo).evidence.dublin).toBeUndefined();
+      expect(explained(router, AT.miami).evidence.dublin?.kind).toBe("link");
+    }
+  });
 
   test("LAT-5: no link of a hub counts if one of them is faster than light", () => {
     const catalog = linked(catalogOf("singapore"), "saoPaulo", "singapore", 900);

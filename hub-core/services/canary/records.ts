@@ -1,8 +1,8 @@
 /** The record in which a hub keeps its copy of a service's canary, and reports what its edges have counted. */
-import { bool, type Decoded, f64, list, nullable, oneOf, since, struct, text, uint } from "../../base/wire/codec.ts";
+import { bool, type Decoded, f64, list, nullable, oneOf, struct, text, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
 import { USUAL_RULES } from "../record-rules.ts";
-import { CANARIES_SINCE, REPLACED_SINCE } from "../versions.ts";
+import { CANARIES_SINCE } from "../versions.ts";
 
 /** Number of canary records in one hub's log. */
 export const CANARY_SLOTS = 128;
@@ -41,7 +41,7 @@ const run = struct({
   /** The counts of the last step, once the run has ended. */
   result: nullable(compared),
   /** The old versions at the promotion, unless they were too many. Any other version was deployed later. */
-  replaced: since(REPLACED_SINCE, list(name, MAX_BARRED), []),
+  replaced: list(name, MAX_BARRED),
 });
 
 /** One hub's observations during the step of its copy. */

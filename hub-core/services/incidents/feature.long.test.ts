@@ -5,7 +5,6 @@ import { hash32 } from "../../base/random.ts";
 import type { HubId } from "../../base/types.ts";
 import { MAX_RECORD_BYTES } from "../../catalog/registry/limits.ts";
 import type { ClusterRegistration } from "../../catalog/registry/owned/registration.ts";
-import { readStored } from "../../catalog/registry/records/own-log.ts";
 import { RULES, stateRule } from "../../catalog/routing/admission.ts";
 import type { HubOptions } from "../../hub/contract.ts";
 import type { Hub } from "../../hub/hub.ts";
@@ -20,7 +19,7 @@ import { RECENT_MS } from "../traffic/recent-visits.ts";
 import { MAX_VISITED } from "../traffic/records.ts";
 import type { Series, TrafficRow } from "../traffic/rows.ts";
 import type { Sample } from "../traffic/samples.ts";
-import { INCIDENTS_SINCE, VISITS_SINCE } from "../versions.ts";
+import { VISITS_SINCE } from "../versions.ts";
 import { countedOf } from "./feature.ts";
 import type { IncidentAnswer } from "./index.ts";
 import { Recorder } from "./recorder.ts";
@@ -373,9 +372,7 @@ test("INC-4, INC-5, INC-10: the loss of the recorder's region with forty cluster
   expect(incident?.unlisted_faults).toBeGreaterThan(0);
   expect((incident?.faults.length ?? 0) + (incident?.unlisted_faults ?? 0)).toBe(42);
   const stored = storedAfter(lab.world.trace.flatMap(({ hub, effects }) => (hub === "west" ? effects : [])));
-  expect(stored.records.get("incident/0")?.newest?.length).toBeLessThan(MAX_RECORD_BYTES);
-  const { bytes = new Uint8Array() } = stored.records.get("incident/0") ?? {};
-  expect([bytes[0], readStored(bytes, [])]).toMatchObject([INCIDENTS_SINCE - 1, { body: { kind: "withdrawn" } }]);
+  expect(stored.records.get("incident/0")?.length).toBeLessThan(MAX_RECORD_BYTES);
 
   lab.dead.clear();
   lab.world.restart("east");

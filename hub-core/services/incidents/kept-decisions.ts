@@ -2,14 +2,15 @@
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Reply } from "../../base/problem.ts";
 import { DEFAULT_NAMESPACE, type HubId, type Millis } from "../../base/types.ts";
-import { NEWEST_VERSION, RELEASED_VERSION } from "../../base/wire/versions.ts";
-import { fromStoredSlice, SliceCopy, SliceSource, type Supplement, toStoredSlice } from "../../catalog/mirror/index.ts";
+import { RELEASED_VERSION } from "../../base/wire/versions.ts";
+import { SliceCopy, SliceSource } from "../../catalog/mirror/index.ts";
 import { type DecisionAnswer, describeDecision, type MadeDecision, replayOn } from "../../catalog/replay/index.ts";
 import type { RouteQuestion, RoutingAnswers } from "../../catalog/routing/index.ts";
+import { migrateSlice, type Supplement } from "../../migrations/catalog-copies.ts";
 import { KEPT_DECISIONS_BYTES, type KeptDecisions } from "./records.ts";
 
 type Question = MadeDecision["question"];
-/** The record's format is released, so the JSON of each question carries what the stored slice lacks. */
+/** 0.5.0 and 0.6.0 put the supplement of the slice into each question. */
 type KeptQuestion = Question & { readonly supplement?: Supplement };
 
 /** Leaves out the last questions until their slice fits. Returns null if not even that of the first one does. */
@@ -22,14 +23,9 @@ export function keepDecisions(
   if (questions.length === 0) return null;
   const namespaces = questions.map(namespaceOf);
   const services = [...new Set(questions.map(({ service }) => service))];
-  const whole = new SliceSource(catalog).sections(services, namespaces, NEWEST_VERSION);
-  const { supplement, ...stored } = toStoredSlice({
-    sections: whole,
-    protocol_version: NEWEST_VERSION,
-    changed_at: at,
-  });
-  const sections = stored.sections.map(({ items }) => items);
-  const texts = questions.map((question) => JSON.stringify(supplement?.items ? { ...question, supplement } : question));
+  // The previous release replays the decisions too, during an update and after a rollback.
+  const sections = new SliceSource(catalog).sections(services, namespaces, RELEASED_VERSION).map(({ items }) => items);
+  const texts = questions.map((question) => JSON.stringify(question));
   if (new TextEncoder().encode([...sections, ...texts].join("")).length > KEPT_DECISIONS_BYTES)
     return keepDecisions(catalog, hubId, questions.slice(0, -1), at);
   const slice = { at, hubId, protocol: RELEASED_VERSION, sections };
@@ -53,7 +49,7 @@ export function replayKept(
 ): Reply<RoutingAnswers["route"]> {
   const copy = new SliceCopy();
   copy.apply(
-    fromStoredSlice({
+    migrateSlice({
       supplement: (JSON.parse(question) as KeptQuestion).supplement,
       protocol_version: protocol,
       changed_at: at,

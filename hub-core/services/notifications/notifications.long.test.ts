@@ -445,7 +445,7 @@ test("NOTIFY-8: URLs and secrets are in no answer, log line or record, and an ex
     .flatMap(({ effects }) => effects)
     .flatMap((effect): unknown[] => {
       if (effect.kind === "persist" && effect.write.table === "record")
-        return [effect.write.bytes, effect.write.newest].map((bytes) => new TextDecoder().decode(bytes ?? undefined));
+        return [new TextDecoder().decode(effect.write.bytes ?? undefined)];
       return effect.kind === "log" ? [effect] : [];
     });
   const text = JSON.stringify([exported, changes, lab.list(), visible]);

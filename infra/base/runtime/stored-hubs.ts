@@ -9,6 +9,7 @@ import {
   type StoredSelf,
   storedSelf,
 } from "../../../hub-core/hub/left-behind.ts";
+import { migrateRecords, type RecordRow } from "../../../hub-core/migrations/record-rows.ts";
 import { counted } from "../plural.ts";
 import { openReadOnly } from "./hub-databases.ts";
 import { readLogs } from "./stored-logs.ts";
@@ -32,7 +33,7 @@ export function hubsStoredAt(home: string): FoundHub[] {
       .filter((name) => name.endsWith(".sqlite"))
       .flatMap((name) => {
         const file = join(directory, name);
-        const [record] = read(file, (database) => recordsOf(database, "WHERE key = 'hub'")) ?? [];
+        const record = read(file, (database) => recordsOf(database, "WHERE key = 'hub'"))?.get("hub");
         const self = record && storedSelf(record);
         return self ? [{ file, key, self }] : [];
       });
@@ -41,7 +42,7 @@ export function hubsStoredAt(home: string): FoundHub[] {
 
 export function withContents(hub: FoundHub, next: Place | null): FoundHub & StoredHub {
   const contents = read(hub.file, (database) => ({ ...readLogs(database), records: recordsOf(database) }));
-  return { ...hub, next, ...(contents ?? { replica: 0, logs: new Map(), records: [] }) };
+  return { ...hub, next, ...(contents ?? { replica: 0, logs: new Map(), records: new Map() }) };
 }
 
 export function placeText({ tier, region }: Place): string {
@@ -56,9 +57,13 @@ export function lossText({ clusters, eventualKeys, votes }: Loss): string {
   ].join(", ");
 }
 
-function recordsOf(database: DatabaseSync, condition = ""): Uint8Array[] {
-  const rows = database.prepare(`SELECT bytes FROM records ${condition}`).all() as { bytes: Uint8Array }[];
-  return rows.map(({ bytes }) => bytes);
+/** The hub may never have started with this build. The first two formats lack the column `newest`. */
+function recordsOf(database: DatabaseSync, condition = ""): StoredHub["records"] {
+  const rows = database.prepare(`SELECT * FROM records ${condition}`).all();
+  return migrateRecords(
+    rows.map((row) => ({ newest: null, ...row }) as RecordRow),
+    [],
+  ).records;
 }
 
 function read<T>(file: string, query: (database: DatabaseSync) => T): T | null {

@@ -44,12 +44,12 @@ const ACTIONS = {
   },
 
   async share(key: string, { env }: Context): Promise<null> {
-    await new SharedCopy().keep({}, entryOf(env, key), KEPT_MS, Date.now());
+    await new SharedCopy<object>((copy) => copy).keep({}, entryOf(env, key), KEPT_MS, Date.now());
     return null;
   },
 
   async find(key: string, { env }: Context): Promise<boolean> {
-    return (await new SharedCopy().read(entryOf(env, key))) !== null;
+    return (await new SharedCopy<object>((copy) => copy).read(entryOf(env, key))) !== null;
   },
 
   async fetchFile(asked: { way: "ours" | "no-store" | "plain"; method: string; range?: string }, { env }: Context) {

@@ -2,7 +2,7 @@
  * A hub that has stored the stop of a canary never gives that run clients again, also after a restart. No canary of a
  * broken version, and none with too few requests, passes its first step.
  */
-import { readStored } from "../../../hub-core/catalog/registry/records/own-log.ts";
+import { readStored } from "../../../hub-core/catalog/registry/records/stored-records.ts";
 import { CANARY_RECORDS, type CanaryRecord } from "../../../hub-core/services/canary/records.ts";
 import { Violation } from "../failure.ts";
 import { applicationOf } from "../operator/sites-file.ts";
@@ -15,8 +15,8 @@ export function canaryIsSafe(): Invariant {
     name,
     afterStep: ({ hub, durable }, world) => {
       for (const write of durable) {
-        if (write.table !== "record" || !write.key.startsWith("canary/") || !write.newest) continue;
-        const stored = readStored(write.newest, CANARY_RECORDS);
+        if (write.table !== "record" || !write.key.startsWith("canary/") || !write.bytes) continue;
+        const stored = readStored(write.bytes, CANARY_RECORDS);
         if (stored instanceof Error || stored.body.kind !== "carried") continue;
         const { service, number, id, state, step, cause } = (stored.body.record as CanaryRecord).run;
         const copy = `${hub.id} (storage ${hub.storage.epoch}), run ${number} ${id} of ${service}`;

@@ -52,17 +52,25 @@ export interface Update<Snapshot> {
   replace(stored: Snapshot | null): Awaitable<Snapshot | null>;
 }
 
+/** Converts a snapshot that an earlier release has written. */
+type Migrate<Snapshot> = <Read extends Snapshot>(snapshot: Read) => Read;
+
 export class StoredCopy<Snapshot> {
+  readonly #migrate: Migrate<Snapshot>;
   /** The essence that this isolate has last written or found stored. Null before its first update. */
   #settled: string | null = null;
   #settledAt: Millis = 0;
   #dueAt: Millis | null = null;
 
+  constructor(migrate: Migrate<Snapshot>) {
+    this.#migrate = migrate;
+  }
+
   /** Returns null if there is no copy. Throws if it is unreadable. `renewsKey` encrypts it again if it has an earlier key. */
   async read(store: Store, renewsKey = false): Promise<Snapshot | null> {
     const bytes = await store.kv.get(KEY, "arrayBuffer");
     if (!bytes) return null;
-    const stored = await opened<Stored<Snapshot>>(bytes, store);
+    const stored = await this.#open(bytes, store);
     if (renewsKey && (await unseal(bytes, store.purpose, store.keys.slice(0, 1))) === null)
       await store.kv.put(KEY, await sealed(stored, store)).catch(() => undefined);
     return stored.snapshot;
@@ -83,7 +91,7 @@ export class StoredCopy<Snapshot> {
     // After a failure below, the next attempt is spread like any other.
     this.#settled = "";
     const bytes = await store.kv.get(KEY, "arrayBuffer");
-    const stored = bytes && (await opened<Stored<Snapshot>>(bytes, store).catch(() => null));
+    const stored = bytes && (await this.#open(bytes, store).catch(() => null));
     if (stored) update.learn?.(stored.snapshot);
     if (stored && update.mayWait?.(stored.snapshot)) return;
     const essence = keyedEssence(update, store);
@@ -91,6 +99,11 @@ export class StoredCopy<Snapshot> {
     if (snapshot) await store.kv.put(KEY, await sealed({ essence, snapshot } satisfies Stored<Snapshot>, store));
     this.#settled = essence;
     this.#settledAt = Date.now();
+  }
+
+  async #open(bytes: ArrayBuffer, store: Store): Promise<Stored<Snapshot>> {
+    const { essence, snapshot } = await opened<Stored<Snapshot>>(bytes, store);
+    return { essence, snapshot: this.#migrate(snapshot) };
   }
 }
 
@@ -111,13 +124,21 @@ export interface Outage {
 }
 
 export class SharedCopy<Snapshot extends object> {
+  readonly #migrate: Migrate<Snapshot>;
   #writtenAt: Millis = 0;
   #wasOutage = false;
+
+  constructor(migrate: Migrate<Snapshot>) {
+    this.#migrate = migrate;
+  }
 
   /** Returns null if there is no copy, or none that this isolate's keys open. The next call to a region replaces it. */
   async read(entry: CacheEntry): Promise<(Snapshot & Outage) | null> {
     const cached = await (await caches.open(entry.cache)).match(entry.url);
-    return cached ? opened<Snapshot & Outage>(await cached.arrayBuffer(), entry).catch(() => null) : null;
+    if (!cached) return null;
+    return opened<Snapshot & Outage>(await cached.arrayBuffer(), entry)
+      .then(this.#migrate)
+      .catch(() => null);
   }
 
   /** Whether the result of an update is worth a write. */

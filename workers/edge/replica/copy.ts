@@ -1,7 +1,8 @@
-/** The form in which a replica is shared and stored. Later builds must still read it, and 0.5.0 after a rollback. */
+/** The form in which a replica is shared and stored. Later builds must still read it, and the previous release after a rollback. */
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { Progress } from "../../../hub-core/base/wire/progress.ts";
 import { Mirror, type MirrorAnswer, toUnitedMirror } from "../../../hub-core/catalog/mirror/index.ts";
+import { migrateSnapshot } from "../../../hub-core/migrations/catalog-copies.ts";
 import type { AnswerStamp } from "../../base/following/order.ts";
 import type { Flag } from "./held-flags.ts";
 import type { Origin } from "./held-revocations.ts";
@@ -43,6 +44,10 @@ export interface ListedService {
 const SKEW_MS: DurationMs = 1_000;
 /** The age of a copy whose time lies in the future. It only has to count as outdated. */
 const UNKNOWN_AGE_MS: DurationMs = 300_000;
+
+export function migrateCopy<Read extends Copy>(copy: Read): Read {
+  return { ...copy, answer: { ...copy.answer, catalog: migrateSnapshot(copy.answer.catalog) } };
+}
 
 export function stampOf({ asked_at: askedAt, progress, answer }: Copy): AnswerStamp {
   return { askedAt, progress: progress ?? answer.progress };

@@ -17,7 +17,7 @@ import { digestOf } from "../../base/following/essence.ts";
 import { isOfOtherLog, timeBetween } from "../../base/following/order.ts";
 import { isolateLog } from "../../base/telemetry/index.ts";
 import { callPeer, type Peer } from "../hub-client/peer-call.ts";
-import { type Copy, type ListedService, redated, stampOf } from "./copy.ts";
+import { type Copy, type ListedService, migrateCopy, redated, stampOf } from "./copy.ts";
 import { type CopyStatus, describeCopy } from "./copy-status.ts";
 import { REGULAR_READS } from "./flag-places.ts";
 import type { Replica } from "./replica.ts";
@@ -57,8 +57,8 @@ export class EdgeCopies {
   readonly #newReplica: () => Replica;
   readonly #store: Store | null;
   readonly #entry: CacheEntry;
-  readonly #stored = new StoredCopy<Copy>();
-  readonly #shared = new SharedCopy<Copy>();
+  readonly #stored = new StoredCopy<Copy>(migrateCopy);
+  readonly #shared = new SharedCopy<Copy>(migrateCopy);
   /** The flags and services that were in use at the last comparison with the stored copy. */
   #compared: ReadonlySet<string> = new Set();
   /** It lies in the future while a comparison waits for its turn. */
@@ -234,7 +234,7 @@ export class EdgeCopies {
     heard.apply(isUsable ? heard.answer : { ...heard.answer, catalog: null });
     if (!isUsable && former) replica.take(former);
     const mirror = replica.held?.mirror;
-    await new StoredCopy<Copy>().keepNow(
+    await new StoredCopy<Copy>(migrateCopy).keepNow(
       updateOf(replica, mirror?.isWhole === false ? listServices(ranked, mirror) : null),
       store,
     );

@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
-import { type ClusterRecord, recordBody } from "../../../base/wire/catalog.ts";
-import { decode, encode } from "../../../base/wire/codec.ts";
 import { NO_DECISIONS } from "../../../base/wire/decisions.ts";
+import { storedIn } from "../../../migrations/old-cluster.test-helper.ts";
 import { ClusterIndex } from "../merged/cluster-index.ts";
 import { decisionsIn, holderOf, stampAfter } from "../model/merge.ts";
 import { clusterRecord } from "../records/records.test-helper.ts";
@@ -65,9 +64,9 @@ test.each([
   },
 );
 
-test.each([4, 6])("a hub whose clock is behind removes a cluster that it knows through protocol %i", (version) => {
+test.each([4, 6])("a hub whose clock is behind removes a cluster that was stored in version %i", (version) => {
   const original = withDecisions(clusterRecord({ registeredAt: 1_000, updatedAt: 3, incarnation: 1 }), NO_DECISIONS);
-  const received = decode(recordBody, encode(recordBody, original, version), version) as ClusterRecord;
+  const received = storedIn(version, original);
   const adopted = withDecisions({ ...received, incarnation: 2, updatedAt: 4 }, decisionsOf(received));
   const { clusterId, namespace } = original;
   const registration = stampAfter(mergeRecords([{ origin: "b", body: adopted }]), 5);

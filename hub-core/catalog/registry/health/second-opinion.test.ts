@@ -177,16 +177,3 @@ test("REG-143: a check's headers survive a restart, and an adoption by another r
   expect(owner).toMatch(/^r2/);
   expect(world.node(owner).checks.at(-1)?.options).toEqual(OPTIONS);
 });
-
-test("REG-143: the previous build can read a stored cluster in its own version, with or without options", () => {
-  const { world } = fixture();
-  world.register(OWNER, "plain", { healthCheck: { url: URL } });
-  const versions = (id: string) => {
-    const stored = world.node(OWNER).stored.get(`cluster/${id}`);
-    return [stored?.bytes[0], stored?.newest?.[0]];
-  };
-  expect([versions("plain"), versions("a")]).toEqual([
-    [7, 15],
-    [8, 15],
-  ]);
-});

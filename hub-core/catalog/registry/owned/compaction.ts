@@ -116,7 +116,7 @@ export class Compaction {
 }
 
 /** Peers drop all but the history of a hub that has left for a day, so its other stored records are repeated too. */
-function isRepeated({ key, expiresAt }: Rumor, { isCompacted, storage, lifetime }: RecordRules): boolean {
+function isRepeated({ key, expiresAt }: Rumor, { isCompacted, isStored, lifetime }: RecordRules): boolean {
   if (key === recordKeys.hub || key === recordKeys.compaction) return false;
-  return isCompacted || (storage !== "none" && lifetime !== "history" && expiresAt === null);
+  return isCompacted || (isStored && lifetime !== "history" && expiresAt === null);
 }

@@ -278,7 +278,7 @@ test("REG-13: the first load and every state are stored, but fluctuations of the
   }
   expect(writes).toBe(1);
   heartbeat({ services: { web: { healthy: false } } });
-  expect(new TextDecoder().decode(node.stored.get("cluster/a")?.bytes)).toContain("unhealthy: web");
+  expect(new TextDecoder().decode(node.stored.get("cluster/a"))).toContain("unhealthy: web");
 });
 
 test("REG-38: a cluster that is critical and unheard of for long enough is removed, and 0 is never", () => {

@@ -1,6 +1,6 @@
 /** The registry's options, and the components that its other components share. Each of those names the ones that it uses. */
 import type { HubConfig } from "../../../base/config/hub-config.ts";
-import type { StoredOutcome, StoredRecord } from "../../../base/machine/outbox.ts";
+import type { StoredOutcome } from "../../../base/machine/outbox.ts";
 import type { Confirmer } from "../../../base/machine/tombstones.ts";
 import type { Random } from "../../../base/random.ts";
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
@@ -32,7 +32,7 @@ export interface RegistryOptions {
   readonly seqCeiling: number;
   readonly firstStartedAt: Millis;
   /** This hub's stored records, by key. The start empties the map, whose rows take more memory than the records. */
-  readonly storedRecords: Map<string, StoredRecord>;
+  readonly storedRecords: Map<string, Uint8Array>;
   readonly storedOutcomes: ReadonlyMap<string, StoredOutcome>;
   readonly config: HubConfig;
   /** The hubs that the configuration and storage name. */

@@ -16,7 +16,7 @@ const noteRecord = recordKind({
   lifetime: "lasting",
   expiry: "never",
   isCompacted: false,
-  storage: "whole",
+  isStored: true,
   quota: "catalog",
   reach: { abroad: (note) => ({ ...note, words: "" }) },
   priority: "normal",

@@ -41,7 +41,7 @@ export class Kinds {
   }
 
   isDurable(key: string): boolean {
-    return this.at(key).storage !== "none";
+    return this.at(key).isStored;
   }
 
   /** True for the placeholder of a record that passed through a hub too old to decode it. */

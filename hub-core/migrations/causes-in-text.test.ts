@@ -1,8 +1,7 @@
 import { expect, test } from "vitest";
-import { shownFaults } from "../checks/endpoints.ts";
-import { CLUSTER_DEFAULTS, type ClusterRecord, recordBody } from "./catalog.ts";
-import { decode, encode } from "./codec.ts";
-import { DECISIONS_SINCE } from "./versions.ts";
+import { shownFaults } from "../base/checks/endpoints.ts";
+import { CLUSTER_DEFAULTS, type ClusterRecord } from "../base/wire/catalog.ts";
+import { storedIn } from "./old-cluster.test-helper.ts";
 
 const offered = { version: null, tags: [], weight: 1, capacity: null, load: 0, healthy: true, demand: 0 };
 const BASE: ClusterRecord = {
@@ -15,9 +14,8 @@ const BASE: ClusterRecord = {
   services: [..."abcde"].map((name) => ({ ...offered, name })),
 };
 
-function fromOlderHub(more: Partial<ClusterRecord>): ClusterRecord {
-  const bytes = encode(recordBody, { ...BASE, ...more }, DECISIONS_SINCE - 1);
-  return decode(recordBody, bytes, DECISIONS_SINCE - 1) as ClusterRecord;
+function migrated(more: Partial<ClusterRecord>): ClusterRecord {
+  return storedIn(13, { ...BASE, ...more });
 }
 
 test.each([
@@ -31,7 +29,7 @@ test.each([
   ["critical", "endpoint: cannot connect to http://a: does anything listen there?", "probe", "down"],
   ["critical", "endpoint: no answer from http://a within 1000 ms", "probe", "degraded"],
 ] as const)("an older record that is %s with the reason %j has the cause %s", (state, reason, cause, checkFailure) => {
-  expect(fromOlderHub({ state, reason })).toMatchObject({ state, reason, cause, checkFailure, agent: "none" });
+  expect(migrated({ state, reason })).toMatchObject({ state, reason, cause, checkFailure, agent: "none" });
 });
 
 test.each([
@@ -40,7 +38,7 @@ test.each([
   ["fails the requests for b, e", "ejection", ["b", "e"]],
   ["fails the requests for #21", "ejection", ["b", "e"]],
 ])("an older record's endpoint with the reason %j has the cause %s", (reason, cause, services) => {
-  const record = fromOlderHub({ failingEndpoints: [{ index: 0, reason, cause: "agent", ejected: "" }] });
+  const record = migrated({ failingEndpoints: [{ index: 0, reason, cause: "agent", ejected: "" }] });
   expect(record.failingEndpoints).toMatchObject([{ reason, cause }]);
   expect(shownFaults(record).failing_endpoints?.[0]?.services).toEqual(services);
 });
