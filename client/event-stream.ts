@@ -1,5 +1,6 @@
-/** Parses Server-Sent Events. A library for this would take a fifteenth of the size limit of `mpreg/worker`. */
+/** Reads a stream of Server-Sent Events. */
 
+import { createParser } from "eventsource-parser";
 import { within } from "../lib/waits.ts";
 
 export interface StreamEvent {
@@ -7,8 +8,6 @@ export interface StreamEvent {
   readonly event: string | null;
   readonly data: string | null;
 }
-
-const EMPTY: StreamEvent = { id: null, event: null, data: null };
 
 /** Yields chunks with an idle timeout. Uses a reader because Safari cannot iterate over streams. */
 export async function* chunksOf(
@@ -32,25 +31,17 @@ export async function* chunksOf(
 /** Also yields blocks that have only an id, because they advance the position from which a stream resumes. */
 export async function* events(stream: AsyncIterable<Uint8Array>): AsyncGenerator<StreamEvent> {
   const decoder = new TextDecoder();
-  let block = { ...EMPTY };
-  let unfinished = "";
-  let endedInReturn = false;
+  const parsed: StreamEvent[] = [];
+  const parser = createParser({
+    onId: (id) => parsed.push({ id, event: null, data: null }),
+    onEvent: ({ id = null, event = null, data }) => {
+      // `onId` has just reported the same block. A reader that resumed from there would miss this event.
+      if (id !== null) parsed.pop();
+      parsed.push({ id, event, data });
+    },
+  });
   for await (const bytes of stream) {
-    const text = decoder.decode(bytes, { stream: true });
-    if (text === "") continue;
-    // A chunk may end between the two characters of a line ending.
-    const lines = (endedInReturn ? text.replace(/^\n/, "") : text).split(/\r\n?|\n/);
-    endedInReturn = text.endsWith("\r");
-    lines[0] = unfinished + lines[0];
-    unfinished = lines.pop() as string;
-    for (const line of lines) {
-      const [, field, value = ""] = /^(id|event|data)(?:: ?(.*))?$/s.exec(line) ?? [];
-      if (field === "data") block.data = block.data === null ? value : `${block.data}\n${value}`;
-      else if (field === "id" || field === "event") block[field] = value;
-      if (line !== "") continue;
-      if (block.data !== null) yield block;
-      else if (block.id !== null) yield { ...EMPTY, id: block.id };
-      block = { ...EMPTY };
-    }
+    parser.feed(decoder.decode(bytes, { stream: true }));
+    yield* parsed.splice(0);
   }
 }

@@ -13,7 +13,7 @@ test.each([
   expect([...errors, ...warnings]).toEqual([]);
 });
 
-test.each(["hush#hush", "#hush", "'hush", '"hush', '"hush\\"hush"', "'hush'hush"])(
+test.each(["hush#hush", "#hush", "'hush", '"hush', '"hush\\"hush"', "'hush'hush", '"hush\\rhush"'])(
   "the value %s is refused by its line, unless the environment replaces it",
   (value) => {
     const text = `Z='1\n2'\nA=${value}\nB="hush"\n`;
@@ -24,8 +24,15 @@ test.each(["hush#hush", "#hush", "'hush", '"hush', '"hush\\"hush"', "'hush'hush"
   },
 );
 
-test("a doubtful line keeps the value that 0.1.0 read, with a warning", () => {
-  const { values, warnings } = parseSecrets('A=b$c\nB="b\\nc"\nC=1\nC=2\nD: 3', {});
+test("a line that a shell may read differently, or that repeats a name, gets a warning", () => {
+  const { values, warnings } = parseSecrets('A=b$c\nB="b\\nc"\nC=1\nC=2', {});
   expect(Object.fromEntries(values)).toEqual({ A: "b$c", B: "b\nc", C: "2" });
-  expect(warnings.map((warning) => warning[0])).toEqual(["1", "2", "4", "5"]);
+  expect(warnings.map((warning) => warning[0])).toEqual(["1", "2", "4"]);
+});
+
+test.each([
+  ["A=1\nB: hush", "2: this line is not NAME=value"],
+  ["A='hush\\'\n# the others'\n", "1: A has"],
+])("%j is refused, because wrangler would upload another secret", (text, reason) => {
+  expect(parseSecrets(text, {}).errors).toEqual([expect.stringContaining(reason)]);
 });

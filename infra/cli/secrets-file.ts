@@ -1,7 +1,8 @@
 /**
- * Reads lines of NAME=value. Node's `parseEnv`, which 0.1.0 used, cuts some values short. Deployments may hold such a
- * shortened secret, so those lines are refused instead of read differently. No message quotes a value.
+ * Reads lines of NAME=value with dotenv, as wrangler does when it uploads the same file. dotenv reports no mistakes, and
+ * cuts or extends some values, so a value must equal what its line spells. No message quotes a value.
  */
+import { parse } from "dotenv";
 import type { Environment } from "../../hub-core/base/config/variables.ts";
 
 interface Secrets {
@@ -14,9 +15,12 @@ interface Secrets {
 /** One line, or several if quotes span them. */
 const ENTRY = /[ \t]*(?:(?:export[ \t]+)?([\w.-]+)[ \t]*=(?:[ \t]*(["'`])(.*?)\2)?)?([^\n]*)\n/gs;
 
+const UNCLEAR =
+  "has a #, a quote or a \\ that programs read differently. Put the whole value in quotes of a kind that it does not contain, preferably single ones";
+
 /** Leaves out the variables that `env` sets. */
 export function parseSecrets(text: string, env: Environment): Secrets {
-  const values = new Map<string, string>();
+  const spelled = new Map<string, { readonly line: number; readonly value: string }>();
   const errors: string[] = [];
   const warnings: string[] = [];
   let next = 1;
@@ -24,29 +28,24 @@ export function parseSecrets(text: string, env: Environment): Secrets {
     const line = next;
     next += entry.split("\n").length - 1;
     const rest = tail.replace(/\s#.*/, "").trim();
-    if (name === undefined) {
-      if (/^[^#]/.test(rest)) warnings.push(`${line}: this line is ignored, because it is not NAME=value`);
-      continue;
-    }
-    if (env[name]) continue;
+    if (name === undefined && /^[^#]/.test(rest))
+      errors.push(`${line}: this line is not NAME=value. Correct or remove it`);
+    if (name === undefined || env[name]) continue;
     const value = quoted ?? rest;
-    const fault = faultOf(rest, quote !== undefined);
-    if (fault) errors.push(`${line}: ${name} ${fault}`);
-    else if (quote !== "'" && /\$[\w{($]|[\\`]/.test(value))
+    if (quote !== "'" && /\$[\w{($]|[\\`]/.test(value))
       warnings.push(
         `${line}: ${name} has a $, \\ or \`, which a shell may read differently. Write the exact value in single quotes`,
       );
-    if (values.get(name)) warnings.push(`${line}: ${name} is set again, which replaces its earlier value`);
-    values.set(name, quote === '"' ? value.replaceAll("\\n", "\n") : value);
+    if (spelled.get(name)?.value) warnings.push(`${line}: ${name} is set again, which replaces its earlier value`);
+    if (quote === undefined ? /^["'`]/.test(rest) : rest !== "") errors.push(`${line}: ${name} ${UNCLEAR}`);
+    else spelled.set(name, { line, value: quote === '"' ? value.replaceAll("\\n", "\n") : value });
+  }
+  // The default parser takes quadratic time for empty lines.
+  const read = parse(text, { fast: true });
+  const values = new Map<string, string>();
+  for (const [name, { line, value }] of spelled) {
+    if (read[name] === value) values.set(name, value);
+    else errors.push(`${line}: ${name} ${UNCLEAR}`);
   }
   return { values, errors, warnings };
-}
-
-function faultOf(unquoted: string, isAfterQuotes: boolean): string | null {
-  if (unquoted === "") return null;
-  if (isAfterQuotes || /^["'`]/.test(unquoted))
-    return "does not end with its closing quote. Put the whole value in quotes of a kind that it does not contain";
-  return unquoted.includes("#")
-    ? "has a # outside quotes. Put the value in single quotes. To keep a secret that 0.1.0 deployed, remove the # and all after it"
-    : null;
 }

@@ -1,7 +1,7 @@
 /** Checks the values in the `--secrets-file` of a user's own wrangler command. wrangler checks only their names. */
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { parseEnv } from "node:util";
+import { parse } from "dotenv";
 import { LEAST_KEY_LENGTH } from "../../hub-core/base/config/hub-config.ts";
 import { bareKey } from "../../hub-core/base/input/shared-key.ts";
 import { readDisposableJson, readText, writeJson } from "../base/runtime/files.ts";
@@ -95,7 +95,7 @@ export async function readSecrets(
   const { values, overridden } = valuesOf(await readText(file), env);
   const loadedFrom = async (source: string): Promise<UploadedSecrets["foreign"]> => {
     if (workerFolder === null || overridden.length === 0) return [];
-    const loaded = parseEnv(await readFile(join(workerFolder, source), "utf8").catch(() => ""));
+    const loaded = parse(await readFile(join(workerFolder, source), "utf8").catch(() => ""));
     return overridden.filter((name) => loaded[name] === env[name]).map((name) => ({ name, source }));
   };
   const foreign = (
@@ -113,7 +113,7 @@ function valuesOf(text: string, env: Values): { readonly values: Values; readonl
     const strings = Object.entries(JSON.parse(text.trim())).filter(([, value]) => typeof value === "string");
     return { values: Object.fromEntries(strings) as Values, overridden: [] };
   } catch {
-    const written = parseEnv(text);
+    const written = parse(text);
     const substituted = (value = ""): string =>
       value.replace(
         ONLY_VARIABLE,

@@ -6,8 +6,7 @@ import { join } from "node:path";
 const ROOT = join(import.meta.dirname, "../..");
 
 /**
- * Returns a new folder with the sources of a released version. They use this checkout's packages, so package.json keeps
- * `eventsource-parser`, which only the releases import.
+ * Returns a new folder with the sources of a released version. They use this checkout's packages.
  */
 export function checkOut(commit: string): string {
   const directory = mkdtempSync(join(tmpdir(), "mpreg-released-"));

@@ -59,7 +59,7 @@ test("check fails when it makes the cluster critical", async () => {
 
 test.each([
   [{ for: "30m" }, "12:00", "12:30"],
-  [{ from: "in 2 hours", for: "1h30m" }, "14:00", "15:30"],
+  [{ from: "in 2 hours", for: "90m" }, "14:00", "15:30"],
   [{ from: "+1h", until: "2027-05-01 18:00+02:00" }, "13:00", "16:00"],
 ])("at noon, maintenance %j lasts from %s until %s", (flags, start, end) => {
   expect(windowOf(flags, NOON)).toEqual({

@@ -126,7 +126,9 @@ function readConfig(file: string): WorkerConfig {
 
 async function secretsChanges(existing: Federation | null): Promise<Change[]> {
   const text = existsSync(SECRETS_FILE) ? await readText(SECRETS_FILE) : "";
-  const { values } = parseSecrets(text, {});
+  const { values, errors } = parseSecrets(text, {});
+  // A key in such a line may seem to be missing, and a new key would replace it.
+  if (errors.length > 0) throw usageError(errors.map((error) => `${SECRETS_FILE}:${error}`).join("\n"));
   const lines = keysText().split(/(?<=\n)/);
   const missing = lines.filter((line) => line.includes("=") && !values.get(line.split("=")[0] ?? ""));
   if (missing.length === 0) return [];
