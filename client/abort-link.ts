@@ -1,6 +1,6 @@
 /**
- * Aborts a request when the caller's signal aborts. `AbortSignal.any` would do that, but in Node 20 each call leaves memory behind
- * for as long as the signal lives.
+ * Aborts a request when the caller's signal aborts. `AbortSignal.any` would do that, but a long-lived signal keeps each
+ * combined signal that never aborts: always in workerd, and in Node if it has a listener.
  */
 
 /** Each signal gets a single listener, because Node warns about more than ten. */

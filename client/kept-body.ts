@@ -1,10 +1,13 @@
 /** Keeps the body of a forwarded request, in case that the first edge does not take it. */
 import { within } from "../lib/waits.ts";
+import { linkAbort } from "./abort-link.ts";
 
 export interface KeptBody {
   readonly body: ReadableStream | ArrayBuffer | Blob | null;
   /** Also aborts if a body of unknown length breaks off. */
   readonly signal: AbortSignal;
+  /** Stops `signal` from following the caller's signal, which may live much longer than the request. */
+  readonly unlink?: () => void;
   /** The whole of a streamed body, or null if it is too long or too slow. */
   again?(): Promise<Blob | null>;
 }
@@ -46,7 +49,7 @@ function guarded(reader: ReadableStreamDefaultReader, signal: AbortSignal): Kept
       else if (part) controller.enqueue(part.value);
     },
   });
-  return { body, signal: AbortSignal.any([signal, broken.signal]) };
+  return { body, signal: broken.signal, unlink: linkAbort(signal, broken) };
 }
 
 async function collect(reader: ReadableStreamDefaultReader<Uint8Array<ArrayBuffer>>): Promise<Blob | null> {

@@ -2,6 +2,7 @@
 
 import type { CodeOf } from "../hub-core/base/error-codes.ts";
 import { limitCodings } from "../lib/http/codings.ts";
+import { unlinkAfter } from "./abort-link.ts";
 import { changeable, isFrozen } from "./changeable-response.ts";
 import { NOT_RUNNING, problemOf } from "./errors.ts";
 import type { Failover, SendOptions } from "./failover.ts";
@@ -102,7 +103,7 @@ async function forward(
     };
     return Response.json(problem, { status: 400, headers: { "content-type": "application/problem+json" } });
   }
-  const { body, again, signal } = await keepBody(request, added.signal ?? request.signal, hasNoBody);
+  const { body, again, signal, unlink } = await keepBody(request, added.signal ?? request.signal, hasNoBody);
   const hint = edges.isBound && dataCentreHint(request);
   const init = {
     method: request.method,
@@ -115,7 +116,13 @@ async function forward(
   };
   // Unlike `fetch`, a binding would keep the length of a body that has been replaced.
   if (!(body instanceof ReadableStream)) headers.delete("content-length");
-  return orPage(await callService(edges, path, init as RequestInit, { isForwarded: true, bodyAgain: again }));
+  let response: Response | undefined;
+  try {
+    response = await callService(edges, path, init as RequestInit, { isForwarded: true, bodyAgain: again });
+  } finally {
+    if (unlink) unlinkAfter(response?.body ?? null, unlink);
+  }
+  return orPage(response);
 }
 
 /**
