@@ -1,8 +1,8 @@
 /** Decides whether the value of a key, which was typed or is in a file, is JSON or text. */
 import type { Command } from "commander";
-import { type JsonMistake, jsonMistake, repeatedName } from "../../hub-core/base/input/json-mistake.ts";
+import { repeatedName } from "../../hub-core/base/input/json-mistake.ts";
 import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
-import { usageError } from "../base/errors.ts";
+import { messageOf, usageError } from "../base/errors.ts";
 import { readText } from "../base/runtime/files.ts";
 import { visibleJson } from "./visible.ts";
 
@@ -52,14 +52,12 @@ function jsonOf(text: string): { readonly value: unknown } | { readonly reason: 
   try {
     const value = parseExactly(text);
     const repeated = repeatedName(text);
-    return repeated === null ? { value } : { reason: spoken(repeated) };
+    return repeated === null ? { value } : { reason: repeated };
   } catch (error) {
     if (error instanceof RangeError) return { reason: "it is nested too deep" };
-    return { reason: spoken(jsonMistake(text, error as SyntaxError)) };
+    return { reason: messageOf(error) };
   }
 }
-
-const spoken = ({ line, column, reason }: JsonMistake): string => `line ${line}, column ${column}: ${reason}`;
 
 /** `true`, `false`, `null`, a text in quotes, or a number in the spelling that JSON itself writes, of any length. */
 function isPlain(typed: string): boolean {

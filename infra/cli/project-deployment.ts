@@ -1,7 +1,6 @@
 /** Finds the edges that were deployed from a project, and signs tokens for them. */
 
 import { isPlaceholder } from "../../hub-core/base/config/index.ts";
-import { signingKey } from "../../hub-core/base/input/shared-key.ts";
 import type { Target, TargetChoice } from "../base/api.ts";
 import { usageError } from "../base/errors.ts";
 import { inProject } from "../base/project-folder.ts";
@@ -10,6 +9,7 @@ import { issueToken, type Role } from "../base/runtime/tokens.ts";
 import { previousDeployment } from "../deploy/changed-deployment.ts";
 import type { Deployable } from "../deploy/deployable.ts";
 import { hubsOf } from "../deploy/plan.ts";
+import { userKeyIn } from "../deploy/user-key.ts";
 import { topologyToDeploy } from "./files-to-deploy.ts";
 import { progress } from "./output.ts";
 import { regionNamed } from "./parse-name.ts";
@@ -18,7 +18,7 @@ import { signedTokenAdvice } from "./token-advice.ts";
 
 /** Null if the users' key is not in the environment. */
 export async function deploymentToken({ federation, userKey }: Deployable, role: Role): Promise<string | null> {
-  const key = signingKey((userKey && process.env[userKey]) ?? "");
+  const key = userKeyIn({ federation, userKey }, process.env);
   const { security } = federation.settings;
   const subject = process.env.USER || "mpreg";
   return key ? issueToken(key, security, { role, subject, expiresInMs: security.tokenExpiryMs }) : null;

@@ -50,7 +50,7 @@ export function jsonOption(): Option {
   return new Option("--json", "print JSON");
 }
 
-/** The `--token` option. It strips what is often pasted with a token, such as `Bearer` or white space. */
+/** The `--token` option. It strips the white space that is often pasted with a token. */
 export function tokenOption(description: string): Option {
   return new Option("--token <jwt>", description).env("MPREG_TOKEN").argParser((typed) => {
     const name = originOf(typed, "--token", "MPREG_TOKEN");

@@ -10,7 +10,7 @@ const command = new Command("put").argument("<key>").argument("[value]").option(
 test.each([
   ["unknown option '-json'", ["-json"], "Did you mean --json?"],
   ["unknown option '-abc'", ["k", "-abc"], "put … -- -abc"],
-  ["too many arguments for 'put'", ["k", "—json"], "an em dash (U+2014): type --json"],
+  ["too many arguments for 'put'", ["k", "—json"], "the character — (U+2014): type --json"],
   ["too many arguments for 'put'", ["k", "two", "words"], "quotes"],
 ])("%s: the slip behind it is named", (message, args, advice) => {
   expect(usageAdvice(`error: ${message}`, command, args)).toContain(advice);

@@ -9,7 +9,6 @@ test.each([
   ["edge.example.com", "https://edge.example.com"],
   ["edge.example.com:8080", "http://edge.example.com:8080"],
   ["HTTP://LocalHost:8080//", "http://localhost:8080"],
-  ["“http://127.0.0.1:8080”", "http://127.0.0.1:8080"],
   ["http://127.0.0.1:8080/docs", "http://127.0.0.1:8080"],
   ["http://127.0.0.1:8080/api/", "http://127.0.0.1:8080"],
   ["http://127.0.0.1:8080/api/route?service=checkout&from=Nairobi", "http://127.0.0.1:8080"],
@@ -22,7 +21,8 @@ test.each([
 
 test.each([
   ["", "--url is empty"],
-  ["http://127.0.0.1:8080 --json", "a space (U+0020)"],
+  ["http://127.0.0.1:8080 --json", "a space"],
+  ["“http://127.0.0.1:8080”", "has quotes around its value"],
   ["http://127.0.0.1:808O", "is not a valid address"],
   ["../edge", "is not a valid address"],
   ["edge", "is not a valid address"],

@@ -1,7 +1,7 @@
-import { signingKey } from "../../hub-core/base/input/shared-key.ts";
 import type { RegionAddress } from "../base/rollout/region-health.ts";
 import { issueToken } from "../base/runtime/tokens.ts";
 import type { Deployable } from "./deployable.ts";
+import { userKeyIn } from "./user-key.ts";
 
 const HOLDS_MS = 60_000;
 
@@ -13,7 +13,7 @@ export function healthToken(
   { federation, userKey }: Pick<Deployable, "federation" | "userKey">,
   env: Readonly<Record<string, string | undefined>>,
 ): RegionAddress["token"] {
-  const key = signingKey((userKey === null ? undefined : env[userKey]) ?? "");
+  const key = userKeyIn({ federation, userKey }, env);
   if (!key) return undefined;
   const { security } = federation.settings;
   return () => issueToken(key, security, { role: "viewer", subject: "mpreg-deploy", expiresInMs: HOLDS_MS });

@@ -13,7 +13,7 @@ import {
   schemeOf,
   seedParts,
 } from "../../../hub-core/base/config/index.ts";
-import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
+import { fieldValue, typedValue } from "../../../hub-core/base/input/typed-value.ts";
 import { CommandError, EXIT, usageError } from "../../../infra/base/errors.ts";
 import { readText } from "../../../infra/base/runtime/files.ts";
 import { AUTHENTICATION_OFF } from "../../../infra/base/runtime/tokens.ts";
@@ -178,7 +178,8 @@ export async function load(file: string, options: StartNodeOptions): Promise<Nod
 /** Rejects invisible characters, which would make seemingly equal keys differ. */
 function refuseOddKeys(names: readonly string[]): void {
   for (const name of names) {
-    const read = typedValue(process.env[name] ?? "", "secret");
+    // Hubs sign with the peer key as it is written, so removing its quotes would give another key.
+    const read = (name === "MPREG_PEER_KEY" ? fieldValue : typedValue)(process.env[name] ?? "", "secret");
     if (!read.ok) throw usageError(`${name} ${read.reason}`);
   }
 }

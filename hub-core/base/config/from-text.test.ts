@@ -34,6 +34,10 @@ test("CONFIG-32: a KB has 1,000 bytes, and an unknown unit is refused with what 
   expect(() => node("proxy: { timeout: 5 minutes }")).toThrow("expected a number of seconds");
 });
 
+test("CONFIG-32: full-width digits are refused", () => {
+  expect(() => node("proxy: { timeout: ３０ }")).toThrow('proxy.timeout is "３０", expected a number');
+});
+
 test("CONFIG-32: words for on and off, and options in any spelling, are taken", () => {
   const { monitoring, gossip } = settings(
     'monitoring: { metrics_enabled: no, log_level: INFO }\ngossip: { compression_enabled: "off", strategy: Topology-Aware }',
@@ -110,7 +114,7 @@ test("CONFIG-34: padding around a secret, name or URL is removed, and invalid ch
   );
   expect(security).toMatchObject({ secretKey: KEY, issuer: "acme", jwksUrl: "https://a.example/keys" });
   expect(() => node("security: { authentication: { issuer: ac\u200Bme } }")).toThrow(
-    "security.authentication.issuer contains a zero-width space (U+200B) at character 3",
+    "security.authentication.issuer contains the invisible character U+200B at character 3",
   );
 });
 

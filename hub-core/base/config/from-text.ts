@@ -3,7 +3,7 @@ import { z } from "zod";
 import { booleanIn } from "../input/boolean-text.ts";
 import { optionNamed } from "../input/names.ts";
 import { textFieldOf } from "../input/text-fields.ts";
-import { cleaned as stripped, type TypedKind, typedValue } from "../input/typed-value.ts";
+import { fieldValue, cleaned as stripped, type TypedKind } from "../input/typed-value.ts";
 import { parseJson } from "../json/parse-json.ts";
 import { bareSchema, fieldIn, schemaBelow } from "./schema-walk.ts";
 import { factorOf, type Unit, unitOf } from "./units.ts";
@@ -24,8 +24,7 @@ export function fromText(schema: z.core.$ZodType | undefined, text: string, isOu
   const form = textFieldOf(schema)?.form;
   if (form) return cleaned(isOutside ? unwrapped(text, form) : text, form);
   if (form === null || schema instanceof z.ZodString) return { value: text };
-  // NFKC converts the full-width letters and digits of Chinese and Japanese keyboards.
-  const typed = text.normalize("NFKC").trim();
+  const typed = text.trim();
   if (schema instanceof z.ZodNumber) return { value: numberIn(typed, unitOf(schema)) ?? text };
   if (schema instanceof z.ZodBoolean) return { value: booleanIn(typed) ?? text };
   if (schema instanceof z.ZodEnum) return { value: optionNamed(typed, schema.options) ?? text };
@@ -38,11 +37,8 @@ export function fromText(schema: z.core.$ZodType | undefined, text: string, isOu
     return fault === undefined ? { value } : { value, fault };
   }
   if (!isOutside) return { value: text };
-  const exact = collectionIn(schema, text.trim());
-  if (typed === text.trim()) return exact;
-  // NFKC would also change free text and secrets, so it applies to all of a list only if that is otherwise invalid.
-  const value = withPlainNames(schema, exact.value);
-  return exact.fault === undefined && z.safeParse(schema, value).success ? { value } : collectionIn(schema, typed);
+  const read = collectionIn(schema, typed);
+  return typed === typed.normalize("NFKC") ? read : { ...read, value: withPlainNames(schema, read.value) };
 }
 
 /** Docker's --env-file keeps the quotes around a variable's value, and a shell keeps the CR of a Windows file. */
@@ -51,7 +47,7 @@ function unwrapped(text: string, form: TypedKind): string {
   return form === "tag" || form === "header" ? stripped(text, "name").value : text;
 }
 
-/** Applies NFKC to the names in a value. In `Team² <a@b.example>`, only the address is a name. */
+/** Makes the full-width letters of names ordinary ones. In `Team² <a@b.example>`, only the address is a name. */
 function withPlainNames(schema: z.core.$ZodType | undefined, value: unknown): unknown {
   if (typeof value === "string" && fieldIn(schema)?.kind === "name") {
     const start = value.lastIndexOf("<") + 1;
@@ -74,7 +70,7 @@ function collectionIn(schema: z.core.$ZodType, text: string): Read {
 }
 
 function cleaned(text: string, kind: TypedKind): Read {
-  const read = typedValue(text, kind);
+  const read = fieldValue(text, kind);
   return read.ok ? { value: read.value } : { value: text, fault: read.reason };
 }
 

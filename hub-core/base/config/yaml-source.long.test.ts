@@ -129,15 +129,20 @@ test("CONFIG-20: a file of the other kind is one error that says what it is", ()
 });
 
 test.each([
-  ["a non-breaking space", "node:\n  id: a\n  region:\u00A0r\n", 3, 10, "a non-breaking space (U+00A0)"],
-  ["a tab", "node:\n  id: a\n\tregion: r\n", 3, 1, "a tab indents this line"],
-  ["a Markdown fence", "```yaml\nnode: { id: a }\n```\n", 1, 1, "the line ```yaml"],
-  ["a smart quote", "node: { id: “a, b”, region: “r: s” }\n", 1, 13, "a left double quotation mark (U+201C)"],
-  ["a variable in braces", "node: { id: $" + "{ID:-a} }\n", 1, 13, "needs quotes around it"],
+  ["a tab", "node:\n  id: a\n\tregion: r\n", 3, 1, "Tabs are not allowed as indentation"],
+  ["a variable in braces", "node: { id: $" + "{ID:-a} }\n", 1, 14, "needs quotes around it"],
   ["a duplicate key", "node: { id: a }\nnode: { id: b }\n", 2, 1, "this key appears twice"],
   ["a second document", "node: { id: a }\n---\nnode: { id: b }\n", 3, 1, "a second document begins after ---"],
 ])("CONFIG-17: %s is named as the cause, with its place", (_, written, line, column, said) => {
   expect(errorsOf(written)).toMatchObject([{ line, column, message: expect.stringContaining(said) }]);
+});
+
+test.each([
+  ["a non-breaking space", "node:\n  id: a\n  region:\u00A0r\n", 3],
+  ["a Markdown fence", "```yaml\nnode: { id: a }\n```\n", 1],
+  ["a typographic quote", "node: { id: “a, b”, region: “r: s” }\n", 1],
+])("CONFIG-17: %s is refused with its line", (_, written, line) => {
+  expect(errorsOf(written)[0]).toMatchObject({ line, expected: "valid YAML" });
 });
 
 test("a document between separators, in JSON, with tabs or with Windows line ends is read", () => {

@@ -1,12 +1,11 @@
 /** Parses YAML, keeps source positions and substitutes environment variables. */
-import { type Document, isMap, isScalar, isSeq, type Pair } from "yaml";
+import { type Document, isMap, isSeq, type Pair } from "yaml";
 import type { z } from "zod";
 import { type ConfigError, dotted, MAX_ERRORS } from "./config-error.ts";
 import type { Path } from "./schema-walk.ts";
 import type { Environment } from "./variables.ts";
-import { causeOf } from "./yaml-advice.ts";
 import { EXTENSION_KEY, keyText, offsetOf, type YamlFault, YamlStructure } from "./yaml-structure.ts";
-import { type ParsedText, parseYaml } from "./yaml-syntax.ts";
+import { parseYaml } from "./yaml-syntax.ts";
 import { type Values, valuesOf } from "./yaml-values.ts";
 
 export interface Position {
@@ -32,8 +31,6 @@ export interface YamlSource extends Omit<Values, "holes"> {
 
 /** A megabyte is far beyond any federation; a larger text is a mistake or an attack. */
 const MAX_CHARACTERS = 1_048_576;
-/** Each repair parses the text again. A longer text was not pasted, so it gets the parser's own errors. */
-const MAX_REPAIRED_CHARACTERS = 65_536;
 
 /**
  * Parses a YAML file and converts its values to the types of `schema`. If `env` is null, variables are not substituted.
@@ -46,8 +43,7 @@ export function readYaml(
 ): YamlSource {
   if (text.length > maxCharacters)
     return refusedWhole(`the file has ${text.length} characters`, `at most ${maxCharacters}`);
-  const parsed = parseYaml(text);
-  const { document, lines, errors } = parsed;
+  const { document, lines, errors } = parseYaml(text);
   const at = (offset: number): Position => {
     const { line, col } = lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
@@ -56,10 +52,6 @@ export function readYaml(
     ...NOTHING,
     errors: faults.slice(0, MAX_ERRORS).map(({ offset, reason }) => notYaml(at(offset), reason)),
   });
-  if (!parses(parsed) && text.length <= MAX_REPAIRED_CHARACTERS) {
-    const cause = causeOf(text, (repaired) => parses(parseYaml(repaired)));
-    if (cause) return refused([cause]);
-  }
   if (errors.length > 0) return refused(errors);
   const structure = new YamlStructure(document, schema);
   if (structure.faults.length > 0) return refused(structure.faults);
@@ -87,13 +79,6 @@ export function topLevelKeys(text: string): string[] {
   if (text.length > MAX_CHARACTERS) return /(^|\{)\s{0,4}"?sites"?:/m.test(text) ? ["sites"] : [];
   const { contents } = parseYaml(text).document;
   return isMap(contents) ? contents.items.map(keyText).filter((key) => !EXTENSION_KEY.test(key)) : [];
-}
-
-/**
- * A document that parses as one scalar counts as broken, because it may be a mapping with non-ASCII colons or spaces.
- */
-function parses({ errors, document }: ParsedText): boolean {
-  return errors.length === 0 && !isScalar(document.contents);
 }
 
 function notYaml(position: Position, reason: string): ConfigError {

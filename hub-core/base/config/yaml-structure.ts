@@ -1,4 +1,7 @@
-/** Resolves the aliases and `<<` merge keys of a YAML document, and limits how far it may expand. */
+/**
+ * Resolves the aliases and `<<` merge keys of a YAML document, and limits how far it may expand. The library's `toJS`
+ * loses positions and the spelling of numbers, and its `maxAliasCount` does not stop repeated merges of an empty mapping.
+ */
 import {
   type Alias,
   type Document,

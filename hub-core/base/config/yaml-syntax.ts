@@ -1,6 +1,6 @@
 /**
  * Parses YAML text into a document. It drives the library's stages itself, so that it can stop at a limit before the
- * time and the memory are spent.
+ * time and the memory are spent. `parseDocument` needs seconds and hundreds of megabytes for 300 KB of brackets.
  */
 import {
   type CollectionTag,
@@ -44,9 +44,9 @@ export function parseYaml(text: string): ParsedText {
   // A line `---` at the end begins another document, which is empty.
   const [document = new Document(null), second] = all.filter(({ contents }) => !isEmpty(contents));
   const found = all.flatMap((each) => each.errors);
-  // Report only the tab, because the other errors are its consequences.
-  const tab = found.find(({ code }) => code === "TAB_AS_INDENT");
-  const errors = (tab ? [tab] : found).map(faultOf);
+  // After a tab or a variable without quotes, the other errors are only consequences.
+  const cause = found.find((error) => error.code === "TAB_AS_INDENT" || isAtVariable(error, text));
+  const errors = (cause ? [cause] : found).map((error) => faultOf(error, text));
   if (second && errors.length === 0)
     errors.push({ offset: offsetOf(second.contents), reason: "a second document begins after ---: keep one of them" });
   return { document, lines, errors: [...errors, ...excess] };
@@ -104,10 +104,16 @@ function composer(): Composer {
   return Object.assign(made, { onError });
 }
 
-function faultOf({ code, message, pos: [offset] }: YAMLError): YamlFault {
-  if (code === "TAB_AS_INDENT") return { offset, reason: "a tab indents this line, and YAML needs spaces" };
+function isAtVariable({ pos: [offset] }: YAMLError, text: string): boolean {
+  return text.startsWith("${", offset - 1);
+}
+
+function faultOf(error: YAMLError, text: string): YamlFault {
+  const [offset] = error.pos;
+  if (isAtVariable(error, text))
+    return { offset, reason: "inside { } or [ ], a value with a variable needs quotes around it" };
   // The parser quotes text after a colon, which may be a secret without its quotes.
-  return { offset, reason: message.replace(/: .*/s, "") };
+  return { offset, reason: error.message.replace(/: .*/s, "") };
 }
 
 function isEmpty(contents: unknown): boolean {

@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { typedValue } from "./typed-value.ts";
+import { fieldValue, typedValue } from "./typed-value.ts";
 
 const TOKEN = "eyJhbGciOiJFZERTQSJ9.e30.c2ln-_";
 
-test("what a clipboard, an editor or a shell put round a value is removed", () => {
+test("what a clipboard, an editor or a shell put round the value of a file's key is removed", () => {
   for (const kind of ["token", "secret", "url", "identifier", "name"] as const)
     for (const typed of [
       TOKEN,
@@ -21,18 +21,15 @@ test("what a clipboard, an editor or a shell put round a value is removed", () =
       `"'${TOKEN}'"`,
       `\`${TOKEN}\``,
     ])
-      expect(typedValue(typed, kind), `${kind} ${JSON.stringify(typed)}`).toEqual({ ok: true, value: TOKEN });
+      expect(fieldValue(typed, kind), `${kind} ${JSON.stringify(typed)}`).toEqual({ ok: true, value: TOKEN });
 });
 
-test("a Bearer prefix is stripped from a token", () => {
-  for (const typed of [
-    `Bearer ${TOKEN}`,
-    `bearer  "${TOKEN}"`,
-    `"Authorization: Bearer ${TOKEN}"\n`,
-    ` Bearer\t${TOKEN} `,
-  ])
-    expect(typedValue(typed, "token"), typed).toEqual({ ok: true, value: TOKEN });
-  expect(typedValue("Bearer", "token")).toEqual({ ok: true, value: "Bearer" });
+test("a flag or a variable loses its white space, and is refused in quotes", () => {
+  for (const kind of ["token", "secret", "url", "identifier"] as const) {
+    expect(typedValue(`\uFEFF ${TOKEN}\r\n`, kind)).toEqual({ ok: true, value: TOKEN });
+    for (const typed of [`"${TOKEN}"`, ` '${TOKEN}'\n`, `“${TOKEN}”`])
+      expect(typedValue(typed, kind)).toEqual({ ok: false, reason: "has quotes around its value: remove them" });
+  }
 });
 
 test("characters that are part of a value are kept", () => {
@@ -50,22 +47,22 @@ test("characters that are part of a value are kept", () => {
   ] as const)
     expect(typedValue(value, kind), value).toEqual({ ok: true, value });
   expect(typedValue("two\r\nlines\r\n", "secret")).toEqual({ ok: true, value: "two\nlines" });
-  expect(typedValue("<https://a.example>", "url")).toEqual({ ok: true, value: "https://a.example" });
 });
 
 test("an invalid character is reported by name and position", () => {
   for (const [kind, typed, name] of [
-    ["token", "eyJhbGci”", "a right double quotation mark (U+201D) at character 9"],
-    ["token", " “eyJ.e3\u200B0.c2ln”", "a zero-width space (U+200B) at character 9"],
-    ["token", "Bearer eyJ ab", "a space (U+0020) at character 11"],
-    ["token", "eyJ…", "an ellipsis (U+2026) at character 4"],
-    ["secret", "ab\u00A0cd", "a non-breaking space (U+00A0) at character 3"],
-    ["secret", "abcd”", "a right double quotation mark (U+201D) at character 5"],
-    ["url", "https://us–east.example", "an en dash (U+2013) at character 11"],
-    ["url", "https://a.example b", "a space (U+0020) at character 18"],
-    ["identifier", "🚀 a", "a space (U+0020) at character 2"],
-    ["identifier", "S\uFFFDo", "a replacement character, which stands for one that was lost (U+FFFD) at character 2"],
-    ["name", "a\nb", "a line break (U+000A) at character 2"],
+    ["token", "eyJhbGci”", "the character ” (U+201D) at character 9"],
+    ["token", " eyJ.e3\u200B0.c2ln", "the invisible character U+200B at character 8"],
+    ["token", "Bearer eyJ", "a space at character 7"],
+    ["url", "<https://a.example>", "the character < (U+003C) at character 1"],
+    ["token", "eyJ…", "the character … (U+2026) at character 4"],
+    ["secret", "ab\u00A0cd", "the invisible character U+00A0 at character 3"],
+    ["secret", "abcd”", "the character ” (U+201D) at character 5"],
+    ["url", "https://us–east.example", "the character – (U+2013) at character 11"],
+    ["url", "https://a.example b", "a space at character 18"],
+    ["identifier", "🚀 a", "a space at character 2"],
+    ["identifier", "S\uFFFDo", "the character \uFFFD (U+FFFD) at character 2"],
+    ["name", "a\nb", "a line break at character 2"],
     ["header", "東", "the character 東 (U+6771) at character 1"],
     ["header", "a\u0001b", "the invisible character U+0001 at character 2"],
   ] as const)
@@ -82,8 +79,8 @@ test("a value that was cleaned once does not change again", async () => {
       fc.string({ unit, maxLength: 12 }),
       fc.constantFrom("token" as const, "secret" as const, "url" as const, "name" as const, "header" as const),
       (typed, kind) => {
-        const once = typedValue(typed, kind);
-        if (once.ok) expect(typedValue(once.value, kind)).toEqual(once);
+        const once = fieldValue(typed, kind);
+        if (once.ok) expect(fieldValue(once.value, kind)).toEqual(once);
       },
     ),
     { seed: 13, numRuns: 1_000 },

@@ -1,10 +1,10 @@
 /**
- * Cleans up short values that people type or paste. White space and quotes added by a clipboard, editor or shell are
- * removed, and an invalid character is reported by name.
+ * Reads short values that people type or paste. White space around a value is removed, and an invalid character is
+ * refused. Quotes around it are removed only for the keys of files, for which the reference promises that.
  */
 
 /**
- * - `token`: a JWT or another bearer token; a `Bearer ` before it is removed
+ * - `token`: a JWT or another bearer token
  * - `secret`: a signing key or passphrase; it may have several lines, as `openssl rand -base64 64` prints them
  * - `url`
  * - `identifier`: one word, as the id of a hub
@@ -23,7 +23,7 @@ export type TypedKind =
 export type TypedValue =
   | { readonly ok: true; readonly value: string }
   /**
-   * `reason` is worded to follow the value's name: "--token contains a right double quotation mark (U+201D) at
+   * `reason` is worded to follow the value's name: "--token contains the character ” (U+201D) at
    * character 9 …".
    */
   | { readonly ok: false; readonly reason: string };
@@ -56,41 +56,21 @@ const SINGLE_QUOTES = "'‘’‚‛‹›`´";
 const STRAIGHT_QUOTES = "\"'`";
 const WITH_STRAIGHT_QUOTES: readonly TypedKind[] = ["header", "tag", "command"];
 
-const NAMES: Readonly<Record<string, string>> = {
-  "\t": "a tab",
-  "\n": "a line break",
-  "\r": "a carriage return",
-  " ": "a space",
-  '"': "a straight double quotation mark",
-  "'": "a straight single quotation mark",
-  "`": "a backtick",
-  "\u00A0": "a non-breaking space",
-  "\u00AD": "a soft hyphen",
-  "\u200B": "a zero-width space",
-  "\u200C": "a zero-width non-joiner",
-  "\u200D": "a zero-width joiner",
-  "\u200E": "a left-to-right mark",
-  "\u200F": "a right-to-left mark",
-  "\u2010": "a hyphen that is not the one on the keyboard",
-  "\u2011": "a non-breaking hyphen",
-  "\u2013": "an en dash",
-  "\u2014": "an em dash",
-  "\u2018": "a left single quotation mark",
-  "\u2019": "a right single quotation mark",
-  "\u201A": "a low single quotation mark",
-  "\u201C": "a left double quotation mark",
-  "\u201D": "a right double quotation mark",
-  "\u201E": "a low double quotation mark",
-  "\u2026": "an ellipsis",
-  "\u202F": "a narrow non-breaking space",
-  "\u2060": "a word joiner",
-  "\u2212": "a minus sign that is not the one on the keyboard",
-  "\uFEFF": "a byte order mark",
-  "\uFFFD": "a replacement character, which stands for one that was lost",
-};
-
-/** Returns the cleaned value, which may be empty, or an error that names the first invalid character. */
+/** Reads the value of a flag or a variable, which may be empty. */
 export function typedValue(text: string, kind: TypedKind): TypedValue {
+  return isInQuotes(text, kind) ? { ok: false, reason: IN_QUOTES } : fieldValue(text, kind);
+}
+
+export const IN_QUOTES = "has quotes around its value: remove them";
+
+export function isInQuotes(text: string, kind: TypedKind): boolean {
+  const characters = [...text];
+  const { start, end } = bare(characters, () => false);
+  return end - start >= 2 && isWrapped(characters, start, end, kind);
+}
+
+/** Returns the cleaned value of a file's key, which may be empty, or an error that names the first invalid character. */
+export function fieldValue(text: string, kind: TypedKind): TypedValue {
   const { value, start } = cleaned(text, kind);
   const found = RULES[kind].impossible.exec(value);
   if (!found) return { ok: true, value };
@@ -101,7 +81,7 @@ export function typedValue(text: string, kind: TypedKind): TypedValue {
   };
 }
 
-/** Small scripts use this, because it needs no rules and no names of characters. */
+/** Small scripts use this, because it needs no rules. */
 export function cleanedSecret(text: string): { value: string; start: number } {
   const characters = [...text];
   const { start, end } = bare(characters);
@@ -112,22 +92,19 @@ export function cleaned(text: string, kind: TypedKind): { value: string; start: 
   if (kind === "secret") return cleanedSecret(text);
   if (kind === "line") return { value: text, start: 0 };
   // Most values begin and end with a character that is never removed.
-  if (kind !== "token" && /^[\w/]{2}$/.test(text.charAt(0) + text.slice(-1))) return { value: text, start: 0 };
+  if (/^[\w/]{2}$/.test(text.charAt(0) + text.slice(-1))) return { value: text, start: 0 };
   const characters = [...text];
-  const { start, end } =
-    kind === "token"
-      ? withoutScheme(characters)
-      : bare(characters, 0, (start, end) => isWrapped(characters, start, end, kind));
+  const { start, end } = bare(characters, (start, end) => isWrapped(characters, start, end, kind));
   if (kind === "command" && /^[ \t\n]*$/.test(characters.toSpliced(start, end - start).join("")))
     return { value: text, start: 0 };
   return { value: characters.slice(start, end).join(""), start };
 }
 
-/** Describes a character for an error message, for example "a right double quotation mark (U+201D)". */
+/** Describes a character for an error message, for example "the character ” (U+201D)". */
 export function characterName(character: string): string {
   const code = `U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0")}`;
-  const name = NAMES[character];
-  if (name !== undefined) return `${name} (${code})`;
+  if (character === " ") return "a space";
+  if (character === "\n") return "a line break";
   return /[\s\p{C}\p{M}]/u.test(character) ? `the invisible character ${code}` : `the character ${character} (${code})`;
 }
 
@@ -139,10 +116,9 @@ interface Part {
 /** Returns the range that remains after stripping surrounding white space, invisible characters and pairs of quotes. */
 function bare(
   characters: readonly string[],
-  from = 0,
   isPair = (start: number, end: number): boolean => isQuoted(characters[start] ?? "", characters[end - 1] ?? ""),
 ): Part {
-  let start = from;
+  let start = 0;
   let end = characters.length;
   for (;;) {
     while (start < end && isInvisible(characters[start])) start++;
@@ -161,13 +137,6 @@ function closesEarly(characters: readonly string[], start: number, end: number):
   return characters.slice(closing + 1, end - 1).includes(first);
 }
 
-/** Also strips the prefix of a token that was copied from a header (`Authorization: Bearer eyJ…`). */
-function withoutScheme(characters: readonly string[]): Part {
-  const { start, end } = bare(characters);
-  const [scheme = ""] = /^(authorization\s*:\s*)?bearer\s+/i.exec(characters.slice(start, end).join("")) ?? [];
-  return scheme === "" ? { start, end } : bare(characters.slice(0, end), start + [...scheme].length);
-}
-
 function isInvisible(character = ""): boolean {
   return /^[\s\p{Cc}\p{Cf}]$/u.test(character);
 }
@@ -177,7 +146,6 @@ function isWrapped(characters: readonly string[], start: number, end: number, ki
   if (kind === "subject") return false;
   if (WITH_STRAIGHT_QUOTES.includes(kind) && STRAIGHT_QUOTES.includes(first) && STRAIGHT_QUOTES.includes(last))
     return false;
-  if (kind === "url" && first === "<" && last === ">") return true;
   return isQuoted(first, last) && !(kind === "name" && closesEarly(characters, start, end));
 }
 

@@ -25,7 +25,9 @@ test("a page is read beside the sites file, in the encodings that editors write"
 });
 
 test("a page that cannot be used is named with the reason", async () => {
-  expect(await declared("old.html", Buffer.from(HTML, "latin1"))).toMatch(/old.html: .*Windows-1252.*save it as UTF-8/);
+  expect(await declared("old.html", Buffer.from(HTML, "latin1"))).toMatch(
+    /old.html: .*not valid UTF-8: save it as UTF-8/,
+  );
   expect(await declared("huge.html", Buffer.alloc(600_000, "a"))).toMatch(/600000 bytes, expected at most 262144/);
   expect(await declared("pages", null)).toMatch(/pages is not a regular file/);
 });

@@ -65,7 +65,7 @@ test("an agent that stops warns of each healthy service that has no other health
 
 test("a file without a usable token is named", async () => {
   await expect(runAgent("\r\n", "http://127.0.0.1:1")).rejects.toThrow("token.txt is empty");
-  await expect(runAgent("eyJ.e30”", "http://127.0.0.1:1")).rejects.toThrow("contains a right double quotation mark");
+  await expect(runAgent("eyJ.e30”", "http://127.0.0.1:1")).rejects.toThrow("contains the character ” (U+201D)");
 });
 
 test("a dry run names the place that was taken, and others of that name", async () => {

@@ -17,39 +17,36 @@ const utf16 = (text: string) => new Uint8Array(Uint16Array.from(text, (character
 test.each([
   ["UTF-8 with a byte order mark", new TextEncoder().encode('\uFEFF{"a":"é"}')],
   ["UTF-16 with a byte order mark", utf16('\uFEFF{"a":"é"}\r\n')],
-  ["UTF-16 without one", utf16('{"a":"é"}')],
 ])("a body that was saved as %s is read", async (_, body) => {
   expect((await put(body)).code).toBeUndefined();
   expect(valueKept()).toEqual({ a: "é" });
 });
 
-test("a body in another encoding is refused with the byte and its line", async () => {
+test("a body in another encoding is refused with the cause", async () => {
   const latin1 = Uint8Array.from('{\n"city":"Köln"}', (character) => character.charCodeAt(0));
   expect(await put(latin1)).toMatchObject({
     status: 400,
     code: "invalid_json",
-    detail: expect.stringContaining("byte 0xF6 in line 2 is not UTF-8"),
+    detail: expect.stringContaining("not valid UTF-8"),
   });
   expect(world.asked).toEqual([]);
 });
 
 test.each([
-  ['{\n  "a": 1,\n}', "line 3, column 1: there is a comma before the closing }"],
-  ["[1, 2,]", "line 1, column 7: there is a comma before the closing ]"],
-  ["{“a”: 1}", "line 1, column 2: a left double quotation mark (U+201C) in the place of a straight double one"],
-  ['{"a": “b”}', "column 7: a left double quotation mark (U+201C)"],
-  ['{"a”: 1}', "column 2: the string that begins here has no closing quotation mark: a right double quotation mark"],
-  ['{"a":\u00a01}', "column 6: a non-breaking space (U+00A0)"],
-  ["{'a': 1}", "column 2: a straight single quotation mark"],
-  ['{"a": 1, // one\n"b": 2}', "column 10: JSON has no comments"],
-  ['{"a": nul, "b": "nul,"}', "column 7: nul is no JSON value"],
-  ['{"a": [1 2]}', "column 10: expected ',' or ']' after array element, found 2"],
-  ['{"a":', "column 6: the text ends before the value is complete"],
-  ['{"a": {"b": 1}, "b": 2, "a": 3}', 'column 25: the name "a" is there twice in one object'],
+  ['{\n  "a": 1,\n}', "(line 3 column 1)"],
+  ["{“a”: 1}", "Expected property name"],
+  ['{"a": “b”}', "Unexpected token '“'"],
+  ['{"a":', "Unexpected end of JSON input"],
+  ['{"a": {"b": 1}, "b": 2, "a": 3}', 'the name "a" is there twice in one object (line 1 column 25)'],
   ['{"a": 1, "\\u0061": 1}', 'the name "\\u0061" is there twice in one object'],
-])("%s is refused with the place and the reason", async (body, reason) => {
+])("%s is refused with the reason", async (body, reason) => {
   expect(await put(body)).toMatchObject({ status: 400, code: "invalid_json", detail: expect.stringContaining(reason) });
   expect(world.asked).toEqual([]);
+});
+
+test("a refusal quotes no value of the body, which may be a secret", async () => {
+  for (const before of ["", '"first": "a longer text than V8 quotes", '])
+    expect((await put(`{${before}"a":"hush","b":x}`)).detail).toBe("the body is not JSON: Unexpected token 'x'");
 });
 
 test("the same name in different objects, and in strings, is no repetition", async () => {

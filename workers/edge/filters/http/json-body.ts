@@ -1,10 +1,10 @@
 /**
- * Parses JSON request bodies. It accepts Windows text encodings and reports syntax errors with line and column.
+ * Parses JSON request bodies. It accepts UTF-8, and UTF-16 with a byte order mark.
  * `c.req.valid("json")` has ordinary numbers. Handlers that store user values use `exactBody`, which keeps all digits.
  */
 import type { Context, MiddlewareHandler } from "hono";
 import { decodeText } from "../../../../hub-core/base/input/decode-text.ts";
-import { type JsonMistake, jsonMistake, repeatedName } from "../../../../hub-core/base/input/json-mistake.ts";
+import { jsonMistake, repeatedName } from "../../../../hub-core/base/input/json-mistake.ts";
 import { jsonFacts, parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
 import { answered, type Problem, type Refusal, type Reply, refused } from "../../../../hub-core/base/problem.ts";
 import type { Json } from "../../../../hub-core/base/types.ts";
@@ -60,7 +60,7 @@ export function exactBody(c: Context<EdgeEnv>): Json | undefined {
 
 async function read(req: ApiRequest): Promise<Reply<Body>> {
   const decoded = decodeText(await req.bytes());
-  if (!decoded.ok) return invalidJson(decoded.reason, { line: decoded.line });
+  if (!decoded.ok) return invalidJson(decoded.reason);
   const { text } = decoded;
   // Forwarding to another edge sends the decoded text.
   req.text = () => Promise.resolve(text);
@@ -68,13 +68,13 @@ async function read(req: ApiRequest): Promise<Reply<Body>> {
   try {
     plain = JSON.parse(text) as Json;
   } catch (error) {
-    return mistaken(jsonMistake(text, error as SyntaxError));
+    return invalidJson(jsonMistake(error as SyntaxError));
   }
   const { names, losesDigits } = jsonFacts(text);
   try {
     // `JSON.parse` drops duplicate names, so a higher count in the text reveals one.
     const repeated = names > namesIn(plain) ? repeatedName(text) : null;
-    return repeated ? mistaken(repeated) : answered({ plain, exact: losesDigits ? parseExactly(text) : plain });
+    return repeated ? invalidJson(repeated) : answered({ plain, exact: losesDigits ? parseExactly(text) : plain });
   } catch (error) {
     // A RangeError is a stack overflow from deep nesting, which the schemas reject with a clear message.
     if (!(error instanceof RangeError)) throw error;
@@ -95,10 +95,6 @@ function namesIn(value: Json): number {
   return names;
 }
 
-function mistaken({ line, column, reason }: JsonMistake): Refusal {
-  return invalidJson(`line ${line}, column ${column}: ${reason}`, { line, column });
-}
-
-function invalidJson(reason: string, extra: Problem["extra"]): Refusal {
-  return refused(400, "invalid_json", `the body is not JSON: ${reason}`, extra);
+function invalidJson(reason: string): Refusal {
+  return refused(400, "invalid_json", `the body is not JSON: ${reason}`);
 }
