@@ -165,6 +165,7 @@ const RELEASED_NAMES: Readonly<Record<string, RegExp>> = {
   "base/config/*.ts": /\bsite_(?:host|port|processes|freshness)\b|\bsiteFreshnessMs\b/g,
   // The descriptions of keys in the reference.
   "base/config/sections.ts": /\bmeaning:\s+".*"/g,
+  "base/config/caddy.ts": /\.describe\(\s*".*"/g,
   "base/config/node-file.ts": /\bsites: \{/g,
   // The keys by which a sites file is recognised, and its secrets are hidden.
   "base/config/{config-error,file-kind,read-file,yaml-source}.ts": /"\??sites"|\bsites:|"notifications"|sites files/g,

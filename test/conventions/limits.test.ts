@@ -1,6 +1,6 @@
 /** docs/reference/LIMITS.md against the hubs and the tests that it speaks of. */
 import { expect, test } from "vitest";
-import { sections } from "../../hub-core/base/config/sections.ts";
+import { sections } from "../../hub-core/base/config/section-schemas.ts";
 import { BOUNDS } from "../../hub-core/base/telemetry/drops.ts";
 import type { Hub } from "../../hub-core/hub/index.ts";
 import { limitsOf } from "../../hub-core/hub/reports/limits.ts";

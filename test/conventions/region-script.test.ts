@@ -27,6 +27,13 @@ test("a region's script is ASCII, because other characters must be decoded and c
   expect(`${script}${code.map((name) => uploaded[name])}→`.match(/[\u0080-\uffff]/g)).toEqual(["→"]);
 });
 
+test("an upload lacks the descriptions of configuration keys, which no Worker shows", () => {
+  const descriptions = ["Hubs link only to hubs of the same federation", "The conflict strategies of eventual keys"];
+  const whole = script.replaceAll("\\\n", "");
+  expect(descriptions.filter((text) => whole.includes(text))).toEqual(descriptions);
+  expect(descriptions.filter((text) => code.some((name) => uploaded[name]?.includes(text)))).toEqual([]);
+});
+
 /** The modules that run when those with these source files are imported. */
 function loadedWith(...sources: string[]): string[] {
   const loaded = new Set(sources.map((source) => code.find((name) => sourcesOf(name).includes(source)) ?? source));

@@ -6,6 +6,7 @@ export interface Key {
   /** For example `gossip.fanout` or `hubs[].id`. */
   readonly name: string;
   readonly schema: z.core.$ZodType;
+  readonly meaning: string | undefined;
   /** True if the enclosing object must have the key. */
   readonly required: boolean;
 }
@@ -21,6 +22,7 @@ export function keysOf(shape: z.core.$ZodShape, prefix = ""): Key[] {
     if (schema instanceof z.ZodArray && schema.element instanceof z.ZodObject) {
       return keysOf(schema.element.shape, `${name}[].`);
     }
-    return [{ name, schema, required: !z.safeParse(declared, undefined).success }];
+    const meaning = z.globalRegistry.get(declared)?.description;
+    return [{ name, schema, meaning, required: !z.safeParse(declared, undefined).success }];
   });
 }

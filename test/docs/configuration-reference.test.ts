@@ -1,18 +1,17 @@
 import { expect, test } from "vitest";
 import { readText } from "../conventions/source-files.ts";
 import { FILE_DEFAULTS } from "./configuration-defaults.ts";
-import { MEANINGS } from "./configuration-meanings.ts";
-import { FILE_KEYS, SHARED_KEYS, SHARED_MEANINGS } from "./configuration-reference.ts";
+import { FILE_KEYS, SHARED_KEYS } from "./configuration-reference.ts";
 
 const page = readText("docs/reference/CONFIGURATION.md");
+const KEYS = [...SHARED_KEYS, ...Object.values(FILE_KEYS).flat()];
 
-test("only keys that exist have a description or a default", () => {
-  const names = [...SHARED_KEYS, ...Object.values(FILE_KEYS).flat()].map(({ name }) => name);
-  expect(Object.keys({ ...MEANINGS, ...FILE_DEFAULTS }).filter((name) => !names.includes(name))).toEqual([]);
+test("only keys that exist have a default", () => {
+  const names = KEYS.map(({ name }) => name);
+  expect(Object.keys(FILE_DEFAULTS).filter((name) => !names.includes(name))).toEqual([]);
 });
 
-test("this folder repeats no description or default of hub-core/base/config/sections.ts", () => {
-  expect(Object.keys(MEANINGS).filter((name) => name in SHARED_MEANINGS)).toEqual([]);
+test("this folder repeats no default of hub-core/base/config/sections.ts", () => {
   expect(SHARED_KEYS.filter(({ name }) => name in FILE_DEFAULTS).map(({ name }) => name)).toEqual([]);
 });
 
@@ -33,7 +32,7 @@ test("a registered service has the weight 1 by default, and a demo cluster's has
 test("no description states a default value, which could differ from the code's", () => {
   const statesValue = (text: string): boolean =>
     /defaults? (is|to|of) `?(\d|true|false)|\d\S*( \w+)? by default/i.test(text);
-  expect(Object.values({ ...MEANINGS, ...SHARED_MEANINGS }).filter(statesValue)).toEqual([]);
+  expect(KEYS.map(({ meaning = "" }) => meaning).filter(statesValue)).toEqual([]);
   for (const sample of ["The default is 100.", "Defaults to `true`.", "It is 15 s by default."])
     expect(statesValue(sample), sample).toBe(true);
 });

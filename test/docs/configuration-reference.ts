@@ -4,25 +4,16 @@ import { federationFileSchema } from "../../hub-core/base/config/federation-file
 import { nodeFileSchema } from "../../hub-core/base/config/node-file.ts";
 import { PROFILES } from "../../hub-core/base/config/profiles.ts";
 import { bareSchema, knownKeys } from "../../hub-core/base/config/schema-walk.ts";
-import { SECTION_KEYS, sections } from "../../hub-core/base/config/sections.ts";
+import { sections } from "../../hub-core/base/config/section-schemas.ts";
+import { SECTION_KEYS } from "../../hub-core/base/config/sections.ts";
 import { type Unit, unitOf } from "../../hub-core/base/config/units.ts";
 import { clusterFileSchema } from "../../hub-core/services/files/cluster-file.ts";
 import { FILE_DEFAULTS } from "./configuration-defaults.ts";
 import { type Key, keysOf } from "./configuration-keys.ts";
-import { MEANINGS } from "./configuration-meanings.ts";
 import { table, withGenerated } from "./markdown.ts";
 
 export const SHARED_KEYS = keysOf(sections);
 const isOwn = ({ name }: Key): boolean => !SHARED_KEYS.some((shared) => shared.name === name);
-
-/** The descriptions that the shared keys are declared with, by their names in the reference. */
-export const SHARED_MEANINGS: Readonly<Record<string, string>> = Object.fromEntries(
-  SECTION_KEYS.flatMap(({ name, meaning }) =>
-    typeof meaning === "string"
-      ? [[name, meaning]]
-      : Object.entries(meaning).map(([key, text]) => [`${name}[].${key}`, text]),
-  ),
-);
 
 export const FILE_KEYS: Readonly<Record<string, readonly Key[]>> = {
   "Federation file": keysOf(federationFileSchema.shape).filter(isOwn),
@@ -55,9 +46,8 @@ function tableOf(keys: readonly Key[]): string {
 }
 
 function row(key: Key): string[] {
-  const { name, schema, required } = key;
-  const meaning = SHARED_MEANINGS[name] ?? MEANINGS[name];
-  if (meaning === undefined) throw new Error(`Describe the key ${name} in test/docs/configuration-meanings.ts.`);
+  const { name, schema, required, meaning } = key;
+  if (meaning === undefined) throw new Error(`Describe the key ${name} with describe() at the end of its schema.`);
   const live = SECTION_KEYS.some((declared) => declared.name === name && declared.isHot);
   return [
     `\`${name}\`${required ? " (required)" : ""}${live ? " **live**" : ""}`,

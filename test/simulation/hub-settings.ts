@@ -3,7 +3,7 @@ import type { Federation } from "../../hub-core/base/config/federation-file.ts";
 import type { HubConfig } from "../../hub-core/base/config/hub-config.ts";
 import { hubConfigs } from "../../hub-core/base/config/hub-configs.ts";
 import { resolveSettings } from "../../hub-core/base/config/resolve-settings.ts";
-import type { Sections } from "../../hub-core/base/config/sections.ts";
+import type { Sections } from "../../hub-core/base/config/section-schemas.ts";
 import type { HubIdentity } from "../../hub-core/base/types.ts";
 
 export type Profile = "responsive" | "economy";

@@ -6,14 +6,36 @@ import { pemFile, port } from "./value-schemas.ts";
 export const LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory";
 
 export const caddySection = z.strictObject({
-  enabled: z.boolean().optional(),
-  http_port: port.optional(),
-  https_port: port.optional(),
-  email: asName(z.email()).optional(),
-  acme_directory: asName(z.url({ protocol: /^https$/ }), "url").optional(),
-  acme_root: pemFile.optional(),
+  enabled: z
+    .boolean()
+    .optional()
+    .describe("Whether the node [runs Caddy](../sites/OWN-SITES.md#the-nodes-caddy) for its sites. It needs `mesh`."),
+  http_port: port
+    .optional()
+    .describe(
+      "Caddy's port for http, on all addresses. The certificate authority must be able to reach this port at the public port 80.",
+    ),
+  https_port: port.optional().describe("Caddy's TCP and UDP port for https."),
+  email: asName(z.email()).optional().describe("The contact address for your account at the certificate authority."),
+  acme_directory: asName(z.url({ protocol: /^https$/ }), "url")
+    .optional()
+    .describe("The certificate authority, whose terms you accept by using it. Also `MPREG_ACME_DIRECTORY`."),
+  acme_root: pemFile
+    .optional()
+    .describe(
+      "The root certificates of a private authority. The node trusts them when it calls `acme_directory`, and in checks from outside. Also `MPREG_ACME_ROOT`.",
+    ),
   certificates: z
-    .array(z.strictObject({ cert_file: pemFile, key_file: pemFile }))
+    .array(
+      z.strictObject({
+        cert_file: pemFile.describe(
+          "A certificate of your own, with its chain. The node orders no certificate for the hosts that this one covers.",
+        ),
+        key_file: pemFile.describe(
+          "The certificate's private key. Changes to the certificate and the key apply without a restart.",
+        ),
+      }),
+    )
     .max(64)
     .optional(),
 });

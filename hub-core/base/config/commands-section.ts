@@ -6,7 +6,13 @@ import { identifier } from "./value-schemas.ts";
 import type { Environment } from "./variables.ts";
 import { readYaml } from "./yaml-source.ts";
 
-export const commandsSchema = z.strictObject({ namespace: identifier.optional() });
+export const commandsSchema = z.strictObject({
+  namespace: identifier
+    .optional()
+    .describe(
+      "The namespace of the commands that run in this file's folder or below it, unless they have `--namespace`. Lists still show all namespaces. Hubs and edges ignore it.",
+    ),
+});
 
 const fileSchema = z.object({ commands: commandsSchema.optional() });
 

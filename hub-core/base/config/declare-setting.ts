@@ -10,13 +10,11 @@ export interface SettingsSource {
   readonly profile: Profile | null;
 }
 
-/** The description in docs/reference/CONFIGURATION.md. A list of objects has one for each key of its entries. */
-type Meaning = string | Readonly<Record<string, string>>;
-
 interface Options<Schema extends z.ZodType, Value> {
   /** The allowed values, without `.optional()`. A value in `seconds()` is resolved to milliseconds. */
   readonly schema: Schema;
-  readonly meaning: Meaning;
+  /** The description in docs/reference/CONFIGURATION.md and in editors. */
+  readonly meaning: string;
   /** Makes the resolved value from the written value or the default. It is not called for a default of null. */
   readonly convert?: (value: Accepted<Schema>, source: SettingsSource) => Value;
 }
@@ -46,7 +44,7 @@ export interface SettingKey<
   /** The path in the resolved settings, such as `["proxy", "retryPart"]`. */
   readonly field: readonly string[];
   readonly schema: Schema;
-  readonly meaning: Meaning;
+  readonly meaning: string;
   readonly isHot: Hot;
   readonly isReported: boolean;
   /** Returns the default in the unit of the file, or null. */

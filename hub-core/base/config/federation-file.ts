@@ -1,6 +1,6 @@
 /** The federation file, which lists all regions, hubs and clusters, and their common settings. */
 import { z } from "zod";
-import { type ByLabel, byLabel } from "../cluster-labels.ts";
+import { type ByLabel, byLabel, CLUSTER_LABELS } from "../cluster-labels.ts";
 import { asName } from "../input/text-fields.ts";
 import { type Coordinates, type HubId, invariant, type RegionId, TIERS, type Tier } from "../types.ts";
 import { commandsSchema } from "./commands-section.ts";
@@ -14,7 +14,7 @@ import { type PrivateNetwork, privateNetworksSchema } from "./private-networks.t
 import { PROFILES } from "./profiles.ts";
 import { readFile } from "./read-file.ts";
 import { resolveSettings } from "./resolve-settings.ts";
-import { sections } from "./sections.ts";
+import { sections } from "./section-schemas.ts";
 import type { Settings } from "./settings.ts";
 import { milliseconds } from "./units.ts";
 import { coordinates, identifier } from "./value-schemas.ts";
@@ -42,60 +42,102 @@ const JURISDICTIONS = ["eu", "us", "fedramp", "fedramp-high"] as const;
 export type Jurisdiction = (typeof JURISDICTIONS)[number];
 
 const region = z.strictObject({
-  id: identifier,
-  coordinates,
-  location_hint: z.enum(LOCATION_HINTS).optional(),
-  jurisdiction: z.enum(JURISDICTIONS).optional(),
-  /** Base URL of the region's edge. `mpreg start` uses its own local URLs instead. */
-  url: asName(z.url({ protocol: /^https?$/ }), "url").optional(),
+  id: identifier.describe("The name of the region."),
+  coordinates: coordinates.describe("The location of the region."),
+  location_hint: z
+    .enum(LOCATION_HINTS)
+    .optional()
+    .describe("The area in which Cloudflare should create the region's hubs."),
+  jurisdiction: z
+    .enum(JURISDICTIONS)
+    .optional()
+    .describe("Restricts the region's hubs, their storage and a new KV namespace to a Cloudflare jurisdiction."),
+  url: asName(z.url({ protocol: /^https?$/ }), "url")
+    .optional()
+    .describe("The base URL of the region's edge. A local planet ignores it."),
 });
 
 const hub = z.strictObject({
-  id: identifier,
-  region: identifier,
-  hub_tier: z.enum(TIERS),
-  parent_hub: identifier.optional(),
-  /** Defaults to the region's coordinates. */
-  coordinates: coordinates.optional(),
-  /** Base URL of the hub, when it is not behind its region's edge. */
-  url: asName(z.url({ protocol: /^https?$/ }), "url").optional(),
+  id: identifier.describe("The unique name of the hub."),
+  region: identifier.describe("The region that runs the hub."),
+  hub_tier: z.enum(TIERS).describe("The hub's [tier](../guides/CONCEPTS.md#tiers-and-groups)."),
+  parent_hub: identifier.optional().describe("The id of the parent. Every hub except the global hub needs one."),
+  coordinates: coordinates.optional().describe("The location of the hub. The default is the region's location."),
+  url: asName(z.url({ protocol: /^https?$/ }), "url")
+    .optional()
+    .describe("The base URL of a hub that is not reached through its region's edge."),
 });
 
 const service = z.strictObject({
-  name: identifier,
-  version: asName(z.string()).min(1).max(128).optional(),
-  tags: z.array(asName(z.string(), "tag").min(1).max(128)).max(32).optional(),
-  weight: z.int().min(0).max(1_000_000).optional(),
-  capacity: z.int().min(1).max(1_000_000_000).optional(),
+  name: identifier.describe("The name that clients ask for."),
+  version: asName(z.string()).min(1).max(128).optional().describe("The version of the service."),
+  tags: z
+    .array(asName(z.string(), "tag").min(1).max(128))
+    .max(32)
+    .optional()
+    .describe("Labels by which clients can select clusters."),
+  weight: z
+    .int()
+    .min(0)
+    .max(1_000_000)
+    .optional()
+    .describe(
+      "The relative share of clients among equally good clusters. The default differs from that of a [cluster file](#cluster-file).",
+    ),
+  capacity: z
+    .int()
+    .min(1)
+    .max(1_000_000_000)
+    .optional()
+    .describe("The number of concurrent requests that the service can handle."),
 });
 
 const cluster = z.strictObject({
-  id: identifier,
-  region: identifier,
-  coordinates,
+  id: identifier.describe("The name of a demo cluster. A local planet starts a small HTTP server for each."),
+  region: identifier.describe("The region of the demo cluster."),
+  coordinates: coordinates.describe("The location of the demo cluster."),
   services: z.array(service).min(1).max(128),
-  namespace: identifier.optional(),
-  ...byLabel(() => asName(z.string()).min(1).max(128).optional()),
+  namespace: identifier.optional().describe("The namespace of the demo cluster."),
+  ...byLabel((name) =>
+    asName(z.string())
+      .min(1)
+      .max(128)
+      .optional()
+      .describe(`A label, such as \`${CLUSTER_LABELS[name].example}\`, that routing requests can require.`),
+  ),
 });
 
 const latency = z.strictObject({
-  between: z.tuple([identifier, identifier]),
-  rtt_ms: milliseconds(0.1, 2_000),
+  between: z.tuple([identifier, identifier]).describe("The ids of two regions."),
+  rtt_ms: milliseconds(0.1, 2_000).describe(
+    "The round-trip time between the two regions, which a local planet emulates.",
+  ),
 });
 
 export const federationFileSchema = z.strictObject({
   federation: z.strictObject({
-    name: identifier,
-    profile: z.enum(PROFILES).optional(),
-    /** The account's workers.dev subdomain. A region without a `url` is at mpreg-{region}.{subdomain}.workers.dev. */
+    name: identifier.describe("The name of the federation. Hubs link only to hubs of the same federation."),
+    profile: z.enum(PROFILES).optional().describe("The [profile](#profiles) of all hubs."),
     workers_subdomain: asName(z.string())
       .regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, "a part of a host name")
-      .optional(),
-    /** Whether a deployment includes the gateway. `tunnel_url` implies it. */
-    tunnels: z.boolean().optional(),
-    tunnel_url: asName(z.url({ protocol: /^https?$/ }), "url").optional(),
+      .optional()
+      .describe(
+        "Your Cloudflare account's subdomain. Regions without a `url` are served at `mpreg-REGION.SUBDOMAIN.workers.dev`. `example` is a [placeholder](COMMANDS.md#placeholder-addresses).",
+      ),
+    tunnels: z
+      .boolean()
+      .optional()
+      .describe(
+        "Whether `mpreg deploy` adds the gateway, in which agents' [tunnels](../guides/PRIVATE-NETWORKS.md#on-cloudflare) end. A local planet always has one.",
+      ),
+    tunnel_url: asName(z.url({ protocol: /^https?$/ }), "url")
+      .optional()
+      .describe("A custom domain for the gateway, instead of its workers.dev address. It implies `tunnels: true`."),
   }),
-  profile: z.enum(PROFILES).optional(),
+  profile: z
+    .enum(PROFILES)
+    .optional()
+    .describe("The [profile](#profiles). In a federation file, this is an alias of `federation.profile`."),
   regions: z.array(region).min(1).max(50),
   hubs: z.array(hub).min(1).max(2_000),
   clusters: z.array(cluster).max(20_000).optional(),

@@ -1,5 +1,6 @@
 /** Warnings about configuration keys that are accepted but have no effect. */
-import { ALWAYS_ON, type Sections } from "./sections.ts";
+import type { Sections } from "./section-schemas.ts";
+import { ALWAYS_ON } from "./sections.ts";
 
 const NODE_KEYS = [
   "site_host",

@@ -10,7 +10,8 @@ import { PROFILES } from "./profiles.ts";
 import { type Contradiction, readFile } from "./read-file.ts";
 import { resolveSettings } from "./resolve-settings.ts";
 import { sectionContradictions } from "./section-contradictions.ts";
-import { DEFAULT_HOST, NODE_SETTINGS, sections } from "./sections.ts";
+import { sections } from "./section-schemas.ts";
+import { DEFAULT_HOST, NODE_SETTINGS } from "./sections.ts";
 import { parseSeed, type Scheme, type Seed } from "./seeds.ts";
 import type { Settings } from "./settings.ts";
 import { coordinates, identifier, port, secretKey } from "./value-schemas.ts";
@@ -18,15 +19,31 @@ import type { Environment } from "./variables.ts";
 
 export const nodeFileSchema = z.strictObject({
   node: z.strictObject({
-    id: identifier,
-    region: identifier,
-    hub_tier: z.enum(TIERS),
-    coordinates,
-    parent_hub: identifier.optional(),
+    id: identifier.describe("The unique name of the hub."),
+    region: identifier.describe("The region to which the hub belongs."),
+    hub_tier: z.enum(TIERS).describe("The hub's [tier](../guides/CONCEPTS.md#tiers-and-groups)."),
+    coordinates: coordinates.describe("The location of the hub."),
+    parent_hub: identifier.optional().describe("The id of the parent. Every hub except the global hub needs one."),
   }),
-  mesh: z.strictObject({ port, application_ports: z.array(port).max(256), server_key: secretKey }).optional(),
+  mesh: z
+    .strictObject({
+      port: port.describe(
+        "The port on `listen_host` at which other nodes reach this node's applications, as `http://ADDRESS.node.internal:PORT`. It is the same on all nodes. With `mesh`, the node serves HTTPS with a certificate that it derives from the signing secret.",
+      ),
+      application_ports: z
+        .array(port)
+        .max(256)
+        .describe("The loopback ports of this node that other nodes may reach through `mesh.port`."),
+      server_key: secretKey.describe(
+        "A secret that belongs to this server alone. `mpreg rotate-key` uses it to send the server a new signing secret.",
+      ),
+    })
+    .optional(),
   caddy: caddySection.optional(),
-  profile: z.enum(PROFILES).optional(),
+  profile: z
+    .enum(PROFILES)
+    .optional()
+    .describe("The [profile](#profiles). In a federation file, this is an alias of `federation.profile`."),
   ...sections,
 });
 

@@ -2,21 +2,32 @@
 import { z } from "zod";
 import { asName } from "../input/text-fields.ts";
 
-const signal = {
-  sampling_rate: z.number().min(0).max(1).optional(),
-  otlp_destinations: z
-    .array(
-      asName(z.string()).regex(/^[^:/]{1,128}$/, "the name of a destination in Cloudflare's dashboard, not its URL"),
-    )
-    .max(16)
-    .optional(),
-  persist: z.boolean().optional(),
-};
+const samplingRate = z.number().min(0).max(1).optional();
+const destinations = z
+  .array(asName(z.string()).regex(/^[^:/]{1,128}$/, "the name of a destination in Cloudflare's dashboard, not its URL"))
+  .max(16)
+  .optional();
 
-export const observabilitySchema = z.strictObject({
-  logs: z.strictObject({ ...signal, invocations: z.boolean().optional() }).optional(),
-  traces: z.strictObject(signal).optional(),
+const logsSchema = z.strictObject({
+  sampling_rate: samplingRate.describe(
+    "The share of invocations whose log lines Cloudflare collects. 0 turns logs off.",
+  ),
+  otlp_destinations: destinations.describe(
+    "The destinations to which Cloudflare [exports](../operation/MONITORING.md#export-logs-and-traces) logs.",
+  ),
+  persist: z.boolean().optional().describe("Whether Cloudflare also stores the logs."),
+  invocations: z.boolean().optional().describe("Adds a line for every request, alarm and socket message."),
 });
+
+const tracesSchema = z.strictObject({
+  sampling_rate: samplingRate.describe(
+    "The share of requests that Cloudflare traces. Without a `traces` section, it traces none.",
+  ),
+  otlp_destinations: destinations.describe("The destinations to which Cloudflare exports traces."),
+  persist: z.boolean().optional().describe("Whether Cloudflare also stores the traces."),
+});
+
+export const observabilitySchema = z.strictObject({ logs: logsSchema.optional(), traces: tracesSchema.optional() });
 
 export type WrittenObservability = z.infer<typeof observabilitySchema>;
 

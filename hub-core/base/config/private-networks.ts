@@ -14,8 +14,11 @@ const ADDRESS = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6(), z.string().
 const network = z.strictObject({
   name: asName(z.string())
     .toLowerCase()
-    .regex(/^[a-z0-9][a-z0-9_-]{0,39}$/, "up to 40 letters, digits, - and _"),
-  tunnel_id: asName(z.guid("the UUID that cloudflared tunnel list shows")).toLowerCase(),
+    .regex(/^[a-z0-9][a-z0-9_-]{0,39}$/, "up to 40 letters, digits, - and _")
+    .describe("The name of a [network behind cloudflared](../guides/PRIVATE-NETWORKS.md#cloudflares-own-tunnels)."),
+  tunnel_id: asName(z.guid("the UUID that cloudflared tunnel list shows"))
+    .toLowerCase()
+    .describe("The id of the Cloudflare Tunnel that leads into the network."),
   addresses: z
     .array(
       asName(z.string())
@@ -26,7 +29,10 @@ const network = z.strictObject({
         ),
     )
     .min(1)
-    .max(MAX_ADDRESSES),
+    .max(MAX_ADDRESSES)
+    .describe(
+      "IP addresses, ranges and host names, such as `10.0.0.0/16` or `*.office.internal`. Checks and requests for them go through the tunnel.",
+    ),
 });
 
 export const privateNetworksSchema = z.array(network).max(MAX_NETWORKS);

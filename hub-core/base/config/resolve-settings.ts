@@ -1,6 +1,7 @@
 /** Resolves a file's sections to settings. File values override the profile, which overrides the defaults. */
 import type { Profile } from "./profiles.ts";
-import { SETTINGS, type Sections } from "./sections.ts";
+import type { Sections } from "./section-schemas.ts";
+import { SETTINGS } from "./sections.ts";
 import type { Settings } from "./settings.ts";
 
 export function resolveSettings(written: Sections, profile: Profile | null): Settings {

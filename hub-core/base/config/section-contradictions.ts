@@ -1,7 +1,7 @@
 /** Finds settings that are valid individually but contradict each other. */
 import { isLoopback } from "../network/public-host.ts";
 import type { Contradiction } from "./read-file.ts";
-import type { Sections } from "./sections.ts";
+import type { Sections } from "./section-schemas.ts";
 import type { Settings } from "./settings.ts";
 
 /**

@@ -10,15 +10,7 @@ import { UNHEALTHY_THRESHOLD } from "../checks/outcome.ts";
 import { asFreeText, asName, tidied } from "../input/text-fields.ts";
 import { versionMatcher } from "../input/version-range.ts";
 import { LOG_LEVELS } from "../telemetry/log-events.ts";
-import {
-  computed,
-  group,
-  groupIfWritten,
-  isWritten,
-  requiredSetting,
-  sectionSchemas,
-  setting,
-} from "./declare-setting.ts";
+import { computed, group, groupIfWritten, isWritten, requiredSetting, setting } from "./declare-setting.ts";
 import {
   CONFLICT_STRATEGIES,
   GOSSIP_MODES,
@@ -290,8 +282,13 @@ const registry = group({
 });
 
 const prefixStrategy = z.strictObject({
-  prefix: asFreeText(z.string(), "line").min(1).max(256),
-  strategy: z.enum(CONFLICT_STRATEGIES),
+  prefix: asFreeText(z.string(), "line")
+    .min(1)
+    .max(256)
+    .describe("The strategy applies to eventual keys that begin with this text. Prefixes must not overlap."),
+  strategy: z
+    .enum(CONFLICT_STRATEGIES)
+    .describe("How concurrent writes are resolved. `consensus_required` rejects eventual writes."),
 });
 
 const state = group({
@@ -299,10 +296,7 @@ const state = group({
     schema: z.array(prefixStrategy).max(256),
     default: [],
     reported: true,
-    meaning: {
-      prefix: "The strategy applies to eventual keys that begin with this text. Prefixes must not overlap.",
-      strategy: "How concurrent writes are resolved. `consensus_required` rejects eventual writes.",
-    },
+    meaning: "The conflict strategies of eventual keys, by their prefixes.",
   }),
   maxClockSkewMs: setting("state.max_clock_skew", {
     schema: seconds(0.1, 3_600),
@@ -855,8 +849,3 @@ export const ALWAYS_ON = group({
 });
 
 export const SECTION_KEYS = [...NODE_SETTINGS.keys, ...SETTINGS.keys, ...ALWAYS_ON.keys];
-
-export const sections = sectionSchemas(SECTION_KEYS);
-
-/** The sections as a file has them. */
-export type Sections = z.infer<z.ZodObject<typeof sections, z.core.$strict>>;

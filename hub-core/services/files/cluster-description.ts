@@ -14,6 +14,13 @@ type Shape = { [N in Direct]: (typeof CLUSTER)[N]["schema"] } & { check: z.ZodOp
 export const clusterSchema = fileSchemaOf(CLUSTER) as z.ZodObject<Shape, z.core.$strict>;
 export type WrittenCluster = z.output<typeof clusterSchema>;
 
+/** Returns `clusterSchema` with other descriptions for some of its keys. */
+export function clusterSchemaWith(meanings: Partial<Record<keyof typeof CLUSTER, string>>): typeof clusterSchema {
+  const shape: Record<string, z.ZodType> = clusterSchema.shape;
+  const described = Object.entries(meanings).map(([name, meaning]) => [name, shape[name]?.describe(meaning)]);
+  return clusterSchema.extend(Object.fromEntries(described)) as typeof clusterSchema;
+}
+
 /** Leaves out `ttl`, `deregister_after`, `namespace` and `tunnel`, whose meaning depends on the file. */
 export function clusterOf(written: WrittenCluster): DeclaredCluster {
   return withPosition(fromFile(CLUSTER, written));

@@ -14,28 +14,71 @@ import { asFreeText, asName, asSecret } from "../../base/input/text-fields.ts";
 import { isHttp, tunnelUrl } from "../../base/network/endpoint-address.ts";
 import type { DurationMs } from "../../base/types.ts";
 import { clusterRegistration, type Registration } from "../declaration/registrations.ts";
-import { clusterOf, clusterSchema, type WrittenCluster } from "./cluster-description.ts";
+import { clusterOf, clusterSchemaWith, type WrittenCluster } from "./cluster-description.ts";
 
 const service = z.strictObject({
-  name: idSchema,
-  ...offerFields,
-  health: agentCheckSchema.optional().describe("The health check that the agent runs"),
-  load: httpUrlSchema.optional().describe("URL that returns {in_flight} or {load}. Defaults to the health URL"),
+  name: idSchema.describe("The name that clients ask for."),
+  version: offerFields.version.describe("The version of the service."),
+  tags: offerFields.tags.describe(
+    "Labels by which clients can select clusters. Each has up to 128 printable ASCII characters. [Routes](../guides/ROUTING.md#parameters-and-answers) select a tag that contains a comma with the parameter `tag`.",
+  ),
+  weight: offerFields.weight.describe("The relative share of clients among equally good clusters."),
+  capacity: offerFields.capacity.describe("The number of concurrent requests that the service can handle."),
+  health: agentCheckSchema
+    .optional()
+    .describe(
+      "The [check](SITES-FILE.md#checks) that the agent runs. Without it, an HTTP endpoint fails while it refuses connections, provided that it has accepted one from this agent.",
+    ),
+  load: httpUrlSchema
+    .optional()
+    .describe(
+      "The URL at which the service [reports its load](../guides/AGENT.md#reporting-load). The default is the `health` URL.",
+    ),
   // The shell fills in a command's variables, some of which exist only when it runs.
   promote: asFreeText(z.string(), "command", { variables: "none" })
     .regex(/\S/, "a command")
     .optional()
-    .describe("A line of shell that runs before this cluster becomes the active one"),
+    .describe(
+      "A shell command that the agent runs before the cluster [becomes the active one](../guides/SINGLE-ACTIVE.md#promote-the-database).",
+    ),
+});
+
+/** These keys mean more in an agent's file than in a sites file. The others keep their descriptions. */
+const ownCluster = clusterSchemaWith({
+  region: "The cluster's region. The default is the region of the nearest hub.",
+  endpoints: "The URLs at which clients and the proxy reach the cluster. An entry `{ url, weight }` sets its share.",
+  tunnel: "Makes the agent carry the cluster's traffic, so that the endpoints can be private.",
+  check:
+    "The [check](SITES-FILE.md#checks) that hubs run from outside. With `tunnel`, the agent runs it for each service without `health`.",
+  priority: "The cluster gets clients only when all clusters with a lower number are full or down.",
+  version: "The `version` of each service that has none of its own.",
+  tags: "The `tags` of each service that has none of its own.",
+  weight: "The `weight` of each service that has none of its own.",
+  capacity: "The `capacity` of each service that has none of its own.",
+  ttl: "The cluster becomes `critical` after this long without a heartbeat. If `check` is set, there is no limit by default.",
+  deregister_after:
+    "The cluster is removed after this much [downtime](../operation/BACKUPS.md#clusters-that-are-down), at least 10 s. 0 means never. The default is `registry.deregister_after`.",
+  namespace: "The cluster's [namespace](../operation/SECURITY.md#namespaces).",
 });
 
 export const clusterFileSchema = z.strictObject({
-  cluster: clusterSchema,
+  cluster: ownCluster,
   services: z.array(service).min(1).max(64),
-  edges: z.array(httpUrlSchema).min(1).max(16).optional().describe("Edge URLs in order of preference"),
-  token: asSecret(z.string(), "token").min(1).optional(),
-  token_file: asName(z.string()).min(1).optional().describe("File with the token, read again for each connection"),
+  edges: z.array(httpUrlSchema).min(1).max(16).optional().describe("The URLs of the edges, in order of preference."),
+  token: asSecret(z.string(), "token").min(1).optional().describe("A token with the role `agent` for this cluster."),
+  token_file: asName(z.string())
+    .min(1)
+    .optional()
+    .describe("A file that contains the token. The agent reads it at each connection."),
   agent: z
-    .strictObject({ interval: seconds(0.2, 300).optional(), drain_timeout: seconds(1, 3_600).optional() })
+    .strictObject({
+      interval: seconds(0.2, 300).optional().describe("The time between the agent's health checks."),
+      drain_timeout: seconds(1, 3_600)
+        .optional()
+        .describe(
+          "The longest wait for open requests when the agent stops. `proxy.edge_freshness` [extends it](../operation/DRAINS.md#edges-that-learn-of-a-drain-later).",
+        ),
+    })
     .optional(),
 });
 type Input = z.infer<typeof clusterFileSchema>;

@@ -19,3 +19,10 @@ test("a mapping that ignores unknown keys is found", () => {
   const schema = z.toJSONSchema(z.strictObject({ a: z.object({ b: z.int() }) }), { io: "input" });
   expect(lenientMappings(schema)).toEqual(["/properties/a"]);
 });
+
+test("editors get the description of a key, without its links", () => {
+  expect(jsonSchemaOf("node")).toMatchObject({
+    properties: { node: { properties: { hub_tier: { description: "The hub's tier." } } } },
+  });
+  expect(JSON.stringify(FILE_KINDS.map(jsonSchemaOf))).not.toMatch(/\.md[#)]/);
+});

@@ -45,6 +45,17 @@ export const airportsAsText: Plugin = {
   },
 };
 
+const DESCRIPTION = /(?<=\bmeaning:\s+|\.describe\(\s*)"(?:[^"\\]|\\.)*"/g;
+
+/** Only the reference and editors show the descriptions of a federation file's keys. Padding keeps the source map valid. */
+export const withoutDescriptions: Plugin = {
+  name: "without-descriptions",
+  transform: {
+    filter: { id: /hub-core[\\/]base[\\/]config[\\/][\w-]+\.ts$/ },
+    handler: (code) => ({ code: code.replace(DESCRIPTION, (text) => '""'.padEnd(text.length)), map: null }),
+  },
+};
+
 const FFLATE = ["deflateSync", "inflateSync", "strFromU8", "strToU8"];
 const SEMVER = "semver/classes/range.js";
 /** Takes the place of each library. An id that begins with a null character is a plugin's own module. */

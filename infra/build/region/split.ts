@@ -7,7 +7,14 @@ import { isAbsolute, join, relative } from "node:path";
 import { transform } from "esbuild";
 import { type OutputChunk, type OutputOptions, type RolldownBuild, rolldown } from "rolldown";
 import { BUNDLED_MODULE, ROOT, WORKER_ENTRY, ZOD_LOCALES } from "../../base/layout.ts";
-import { airportsAsText, bundledApart, citiesAsText, librariesOnFirstUse, minified } from "./plugins.ts";
+import {
+  airportsAsText,
+  bundledApart,
+  citiesAsText,
+  librariesOnFirstUse,
+  minified,
+  withoutDescriptions,
+} from "./plugins.ts";
 
 export interface SplitScript {
   /** By name within the script's folder. `index.js` is the main module. Each module of code has a source map. */
@@ -39,7 +46,7 @@ export async function splitRegion(): Promise<SplitScript> {
     // No file of the project is imported only for its effects.
     treeshake: { moduleSideEffects: (id) => (id.endsWith(".ts") ? false : undefined) },
     preserveEntrySignatures: "allow-extension",
-    plugins: [bundledApart, citiesAsText, airportsAsText, librariesOnFirstUse],
+    plugins: [bundledApart, citiesAsText, airportsAsText, librariesOnFirstUse, withoutDescriptions],
     checks: { pluginTimings: false },
   });
   const { output } = await bundle.generate({

@@ -68,9 +68,13 @@ export function mapping<K extends Keys>(keys: K, file: FileForm = {}): z.ZodObje
   return schema;
 }
 
-/** Editors and the OpenAPI document cannot follow the links of a meaning. */
 export function described(key: Key, schema = key.schema): z.ZodType {
-  return schema.describe(key.meaning.replace(/\[([^\]]+)\]\([^)]+\)/g, "$1"));
+  return schema.describe(withoutLinks(key.meaning));
+}
+
+/** Editors and the OpenAPI document cannot follow the links of a description. */
+export function withoutLinks(description: string): string {
+  return description.replace(/\[([^\]]+)\]\([^)]+\)/g, "$1");
 }
 
 /** Finds the mapping that a schema describes, alone or as the entries of a list. */
