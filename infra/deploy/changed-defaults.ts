@@ -77,7 +77,7 @@ const CHANGED_DEFAULTS: readonly ChangedDefault[] = [
     since: "0.7.0",
     affects: ({ routing }, { withholds = false }) => withholds || hasUnusedSide(routing.splits),
     change:
-      "a stopped version, or one without a share in a split, gets no traffic even while the other versions are down. Use priority for a backup",
+      "a stopped version, or one without a share in a split, gets no traffic even while the other versions are down. Use priority for a backup. A configured split stays in force beside a stopped version",
   },
   {
     since: "0.7.0",

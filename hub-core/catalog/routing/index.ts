@@ -45,7 +45,6 @@ export {
   splitKey,
   type WithheldBy,
   wholeSide,
-  withholdingArms,
 } from "./splits.ts";
 export { endpointDraw, type RouteTarget } from "./targets.ts";
 export { withheldBy, withheldIn } from "./withheld.ts";

@@ -128,11 +128,6 @@ function isExhaustive(arms: readonly Arm[]): boolean {
   return sidesOf(arms).every(({ side }) => side.arm !== null);
 }
 
-/** The arms of a configured split that must outlast a rollout's stop, because they keep clients from some version. */
-export function withholdingArms(arms: readonly Arm[]): readonly Arm[] {
-  return isExhaustive(arms) ? arms : arms.filter(({ share }) => share === 0);
-}
-
 /** The sides that have clients, with their shares. */
 export function sidesOf(arms: readonly Arm[]): { readonly side: Side; readonly share: number }[] {
   const rest = { side: { arms, arm: null }, share: 1 - arms.reduce((sum, { share }) => sum + share, 0) };

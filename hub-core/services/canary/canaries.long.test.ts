@@ -289,6 +289,15 @@ test.each([
   expect(lab.api.ask("west", { kind: "route", question }).ok).toBe(false);
 });
 
+test("CANARY-1: a stop does not raise a small share of another version to an equal one", () => {
+  const lab = new Lab();
+  lab.register("3");
+  const web = ["2", "3"].map((version) => ({ version, tags: [], share: 0.05 }));
+  Object.assign((lab.world.hubs.get("west") as Hub).features.view.config.routing, { splits: { web } });
+  answerOf(lab.stop("west", "2"));
+  expect(lab.routed()).toMatch(/^1[89] web-1, [12] web-3$/);
+});
+
 /** Version 2 has passed its canary. */
 function finished(): Lab {
   const lab = new Lab();

@@ -8,7 +8,7 @@ import { answered, type Reply } from "../../base/problem.ts";
 import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { slotKey } from "../../base/wire/record-kind.ts";
-import { armsOf, splitKey, withholdingArms } from "../../catalog/routing/index.ts";
+import { armsOf, splitKey } from "../../catalog/routing/index.ts";
 import { isListed } from "../namespace-filter.ts";
 import { isCurrent } from "../traffic/figures.ts";
 import type { TrafficRow } from "../traffic/rows.ts";
@@ -93,8 +93,9 @@ export class Canaries {
     const all = { ...configured };
     for (const [key, { run }] of this.#entries) {
       const arms = splitOf(run);
-      const suspended = run.state === "stopped" ? armsOf(configured, run.namespace, run.service) : undefined;
-      if (arms) all[key] = [...arms, ...withholdingArms(suspended ?? [])];
+      // A stop must not give the other versions of a configured split more than their shares.
+      const kept = run.state === "stopped" ? armsOf(configured, run.namespace, run.service) : undefined;
+      if (arms) all[key] = [...arms, ...(kept ?? [])];
     }
     this.#splits = { configured, all };
     return all;
