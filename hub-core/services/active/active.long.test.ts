@@ -638,6 +638,18 @@ test("ACTIVE-13: no failover returns to any former primary, and the outage says 
   expect(latest()?.impact).toBe("Visitors of db can be served by b.");
 });
 
+test("an incident names the active cluster as remaining, although a split withholds its version", () => {
+  const clusters = [cluster("a", "east", { version: "1" }), cluster("b", "east", { version: "2" })];
+  start(ALONE, { clusters: [...clusters, cluster("c", "east", { version: "1" })] });
+  const splits = { db: [{ version: "1", tags: [], share: 1 }] };
+  Object.assign((world.hubs.get(at) as Hub).features.view.config.routing, { splits });
+  switchTo("b");
+  failing.add("a").add("c");
+  world.run(40_000);
+  const [incident] = answerOf(hubs.ask(at, { kind: "incident-list", limit: 1 })).incidents;
+  expect(incident?.impact).toBe("Visitors of db can be served by b.");
+});
+
 test("ACTIVE-13: a service without a promotion fails back, and has former primaries as soon as it gets one", () => {
   start(ALONE);
   expect([afterFailure(), afterFailure()]).toEqual(["b", "a"]);
@@ -678,7 +690,7 @@ test.each(["before", "after"])(
   (when) => {
     startAgents({ promotion: WEBHOOK });
     join("c");
-    activeAfter(5, "a", "b", "c");
+    activeAfter(25, "a", "b", "c");
     answerOf(hubs.ask(at, { kind: "cluster-remove", clusterId: "a" }));
     if (when === "before") join("a2");
     expect(activeAfter(30, "b", "c", "a2")).toBe("b");
@@ -693,10 +705,26 @@ test.each(["before", "after"])(
   },
 );
 
+test.each<[string, () => unknown]>([
+  ["its TTL runs out", () => undefined],
+  ["an operator promotes another", () => answerOf(promote("b"))],
+  ["an operator removes the old id", () => answerOf(hubs.ask(at, { kind: "cluster-remove", clusterId: "a" }))],
+  ["a restart of the hub renews its TTL", () => [activeAfter(5, "b", "c", "a2"), world.restart(at)]],
+])("ACTIVE-13: a primary that gets a new id while its old one looks healthy is no standby after %s", (_, end) => {
+  startAgents({ promotion: WEBHOOK });
+  join("c");
+  activeAfter(25, "a", "b", "c");
+  join("a2", "https://a2.example");
+  end();
+  expect(activeAfter(90, "b", "c", "a2")).toBe("b");
+  expect(state().former_primaries).toContain("a2");
+  expect(activeAfter(120, "a2")).toBe("b");
+});
+
 test("ACTIVE-13: a second id at the primary's address is no standby after a change", () => {
   startAgents({ promotion: WEBHOOK });
   for (const id of ["a", "twin"]) join(id, "https://a.example");
-  activeAfter(5, "a", "b", "twin");
+  activeAfter(25, "a", "b", "twin");
   answerOf(promote("b"));
   expect(activeAfter(10, "a", "b", "twin")).toBe("b");
   expect(state()).toMatchObject({ standby: null, former_primaries: ["a", "twin"] });

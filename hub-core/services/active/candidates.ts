@@ -2,7 +2,8 @@
 
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
 import { isTunnel, isTunnelled } from "../../base/network/endpoint-address.ts";
-import type { ClusterId } from "../../base/types.ts";
+import type { ClusterId, Millis } from "../../base/types.ts";
+import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import { tierOf } from "../../catalog/routing/index.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
 import type { DeclaredService } from "../declaration/declaration.ts";
@@ -20,6 +21,8 @@ export interface ActiveCandidate {
   readonly reportsReadiness: boolean | null;
   /** The URLs of its endpoints, except those of tunnels, which are the same for all clusters. */
   readonly addresses: readonly string[];
+  /** Null if it is not registered. */
+  readonly record: Pick<ClusterRecord, "heldSince" | "registeredAt" | "ttlMs" | "healthCheck"> | null;
   /** True if it waits for its readmission. */
   readonly isFormerPrimary: boolean;
 }
@@ -56,6 +59,7 @@ export function candidatesOf(
         isSilent,
         reportsReadiness,
         addresses,
+        record: view?.record ?? null,
         isFormerPrimary: former.has(id),
       };
     })
@@ -75,13 +79,22 @@ export function declaredIdsOf({ clusters }: DeclaredService): ClusterId[] {
   return clusters.map(({ id }) => id);
 }
 
-/** The clusters that run beside the active one at other addresses. Null unless it is healthy, because it may have a new id. */
-export function peersOf(candidates: readonly ActiveCandidate[], active: ClusterId | null): ClusterId[] | null {
-  const primary = candidates.find(({ id, fault }) => id === active && fault === null);
-  if (!primary) return null;
+/**
+ * The clusters that are other servers than the primary, which still worked at `aliveAt`. A cluster that registered later
+ * may be the primary's server with a new id and address.
+ */
+export function peersOf(
+  candidates: readonly ActiveCandidate[],
+  primary: ActiveCandidate,
+  aliveAt: Millis,
+): ClusterId[] {
   const isElsewhere = ({ addresses }: ActiveCandidate): boolean =>
     !addresses.some((url) => primary.addresses.includes(url));
-  return candidates.filter((each) => each !== primary && isElsewhere(each)).map(({ id }) => id);
+  const isEarlier = ({ record }: ActiveCandidate): boolean =>
+    (record?.heldSince || record?.registeredAt || 0) <= aliveAt;
+  return candidates
+    .filter((each) => each.id !== primary.id && isElsewhere(each) && isEarlier(each))
+    .map(({ id }) => id);
 }
 
 /** The cluster with which a service starts. Its health does not matter, because it holds the data. */

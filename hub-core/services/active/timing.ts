@@ -1,6 +1,7 @@
 /** The times of leases and changes. They follow from the profile, so a federation that rests is not woken for them. */
 import type { RegistryConfig } from "../../base/config/hub-config.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
+import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import { MAX_LEASE_MS } from "./lease.ts";
 
 /** A lease must outlast the election of a new leader. */
@@ -15,6 +16,15 @@ export interface Timing {
 export function timingOf({ registry }: { readonly registry: Pick<RegistryConfig, "adoptAfterMs"> }): Timing {
   const adoptedWithinMs = Math.max(MIN_LEASE_MS, 2 * registry.adoptAfterMs);
   return { leaseMs: Math.min(MAX_LEASE_MS, adoptedWithinMs), adoptedWithinMs };
+}
+
+/** How long a dead cluster may still look healthy to the leader, unless a hub restarts meanwhile. */
+export function unnoticedMsFor(
+  { ttlMs, healthCheck }: Pick<ClusterRecord, "ttlMs" | "healthCheck">,
+  config: { readonly registry: Pick<RegistryConfig, "adoptAfterMs" | "unhealthyThreshold"> },
+): DurationMs {
+  const roundMs = healthCheck ? healthCheck.intervalMs + healthCheck.timeoutMs : 0;
+  return (ttlMs ?? config.registry.unhealthyThreshold * roundMs) + timingOf(config).adoptedWithinMs;
 }
 
 /** A change pauses requests for this time at most, plus the margin of `waitMsFor`. */
