@@ -32,7 +32,10 @@ export interface ApplyOptions {
   readonly dryRun?: boolean;
   /** Goes on even if a working site would be left without a healthy cluster. */
   readonly force?: boolean;
-  /** Clusters that may get requests although they are standbys, are drained, or have a stopped or replaced version. */
+  /**
+   * Clusters that may get requests although they are standbys, are drained, or have a stopped or replaced version. Also
+   * the registered clusters that may get a new header of `request_headers`.
+   */
   readonly allow?: string[];
   /** Confirms that the hubs may change the existing DNS records of new hosts. */
   readonly takeOver?: boolean;

@@ -39,6 +39,17 @@ export interface HomePageFault extends Failing {
   readonly is_certain: boolean;
 }
 
+/** A registered cluster that would get a new header of `request_headers`. */
+export interface Recipient {
+  readonly cluster_id: ClusterId;
+  readonly services: readonly string[];
+  readonly endpoints: readonly string[];
+}
+
+export function recipientText({ cluster_id, services, endpoints }: Recipient): string {
+  return `the registered cluster ${cluster_id} at ${endpoints.join(", ")} would get the request_headers of ${services.join(", ")}`;
+}
+
 export interface Applied {
   readonly namespace: string;
   /** The version that is in force after the call. */
@@ -54,6 +65,8 @@ export interface Applied {
   /** The working services without a site that would have no healthy cluster. Only a dry run has it. */
   readonly stranded?: readonly Omit<Unserved, "hosts">[] | undefined;
   readonly revived: readonly Revived[];
+  /** Present in a dry run if `allow` lacks some. The change itself is refused then. */
+  readonly recipients?: readonly Recipient[] | undefined;
   /** The hosts that have a site now, and would have none. */
   readonly dropped_hosts: readonly string[];
   readonly failing: readonly Failing[];

@@ -9,6 +9,7 @@ import { tunnelUrl } from "../base/network/endpoint-address.ts";
 import { answered, type Refusal, type Reply, refused } from "../base/problem.ts";
 import { DEFAULT_NAMESPACE } from "../base/types.ts";
 import type { ClusterRegistration, Registry } from "../catalog/registry/index.ts";
+import { clustersServing } from "../catalog/view/service-health.ts";
 import {
   type Declaration,
   type DeclaredCluster,
@@ -20,6 +21,7 @@ import { TOP_LEVEL } from "../services/declaration/keys.ts";
 import { healthCheckOf } from "../services/declaration/registrations.ts";
 import { servicesOf } from "../services/declaration/service-hosts.ts";
 import type { Declarations } from "../services/store/declarations.ts";
+import type { Recipient } from "./answers.ts";
 
 interface Secret {
   readonly value: unknown;
@@ -82,6 +84,29 @@ export function withEarlierSecrets(
   });
   return (
     withheld(moved, "Remove the clusters that the earlier version lacks, or use an admin's token") ?? answered(earlier)
+  );
+}
+
+/**
+ * The registered clusters that would get a header which their service does not have yet. Any operator could register them
+ * until now, and their records do not show who did.
+ */
+export function newRecipients(wanted: Declaration, present: Declaration, catalog: CatalogView): Recipient[] {
+  const known = new Map(present.services.map(({ name, request_headers }) => [name, request_headers]));
+  const declared = new Set(wanted.services.flatMap(({ clusters }) => clusters.map(({ id }) => id)));
+  const offers = wanted.services
+    .filter(({ name, request_headers }) =>
+      Object.keys(request_headers).some((header) => !Object.hasOwn(known.get(name) ?? {}, header)),
+    )
+    .flatMap(({ name }) => clustersServing(catalog, wanted.namespace, name).map(({ record }) => ({ name, record })))
+    .filter(({ record }) => !record.declaredIn && !declared.has(record.clusterId));
+  return Array.from(
+    Map.groupBy(offers, ({ record }) => record),
+    ([{ clusterId, endpoints }, own]) => ({
+      cluster_id: clusterId,
+      services: own.map(({ name }) => name),
+      endpoints: endpoints.map(({ url }) => url),
+    }),
   );
 }
 

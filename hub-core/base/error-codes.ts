@@ -214,9 +214,10 @@ export const ERROR_CODES = {
   cluster_withheld: {
     status: [409],
     retry: "futile",
-    cause: "A cluster that was taken out of traffic on purpose would get requests again.",
+    cause:
+      "A cluster that was taken out of traffic on purpose would get requests again, or a registered one a new header of `request_headers`.",
     remedy: "If you want that, name the clusters with `--allow`.",
-    api: "Send the ids from `revived` as `allow`.",
+    api: "Send the ids from `revived` or `recipients` as `allow`.",
     see: "reference/SITES-FILE.md#clusters-that-must-get-no-requests",
   },
   compacted: {

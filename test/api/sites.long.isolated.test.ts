@@ -414,3 +414,22 @@ test("SITE-11: a backup has a namespace that only redirects", async () => {
   await apply(edge, wanted);
   expect((await backup()).groups[0]?.declarations).toMatchObject([{ declaration: wanted }]);
 });
+
+test("SITE-13: an apply or a rollback gives a new secret header only to the registered clusters that it allows", async () => {
+  const offer = { endpoints: [{ url: "https://early.example" }], services: [{ name: "web" }] };
+  await send(edge, "/api/clusters", { cluster_id: "early", ...offer }, "operator");
+  const recipients = [{ cluster_id: "early", services: ["web"], endpoints: ["https://early.example"] }];
+  const refusal = {
+    status: 409,
+    code: "cluster_withheld",
+    recipients,
+    detail: expect.stringContaining("--allow early"),
+  };
+  expect(await apply(edge, shop(), { dry_run: true })).toMatchObject({ recipients });
+  expect(await send(edge, "/api/sites/apply", { declaration: shop(), force: true })).toMatchObject(refusal);
+  expect(await apply(edge, shop(), { allow: ["early"] })).toMatchObject({ version: 1 });
+  const keyed = (request_headers: Record<string, string>) => declaration([service("web", [a, b], { request_headers })]);
+  expect(await apply(edge, keyed({ "x-key": "rotated" }))).toMatchObject({ version: 2 });
+  expect(await apply(edge, keyed({}))).toMatchObject({ version: 3 });
+  expect(await send(edge, "/api/sites/rollback", {})).toMatchObject(refusal);
+});

@@ -4,6 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { encode } from "@dnsquery/dns-packet";
+import type { Applied } from "../../../hub-core/apply/answers.ts";
 import type { ActiveList, ActiveService } from "../../../hub-core/services/active/answers.ts";
 import { startFederation } from "../../../infra/local/testing/index.ts";
 import type { Example } from "../../../workers/edge/handlers/reference/examples.ts";
@@ -173,7 +174,9 @@ async function sites(api: Recorder): Promise<void> {
       pages: {},
     },
   });
-  for (const secret of ["first", "second"]) await api.call("applySites", {}, declared(secret));
+  const { recipients = [] } = await api.call<Applied>("applySites", {}, { ...declared("first"), dry_run: true });
+  await api.call("applySites", {}, { ...declared("first"), allow: recipients.map(({ cluster_id }) => cluster_id) });
+  await api.call("applySites", {}, declared("second"));
   await api.call("rollBackSites", {}, { namespace: "default" });
   for (const read of ["listSites", "exportSites", "listSiteVersions", "listServiceHosts"]) await api.call(read);
   for (const on of [true, false])

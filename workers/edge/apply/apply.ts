@@ -1,6 +1,12 @@
 /** Carries out an apply: a hub plans it, the edge tries the new clusters, and one transaction stores it. */
 
-import type { Applied, Maintenance, Unserved } from "../../../hub-core/apply/answers.ts";
+import {
+  type Applied,
+  type Maintenance,
+  type Recipient,
+  recipientText,
+  type Unserved,
+} from "../../../hub-core/apply/answers.ts";
 import type { Plan, PlanRequest } from "../../../hub-core/apply/plan.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { ClusterId, DurationMs } from "../../../hub-core/base/types.ts";
@@ -81,7 +87,7 @@ export function applyHere(c: HubContext, intent: Intent, request: string): Promi
   return untilUncontended<Applied>(async () => {
     const planned = await plan(c, question);
     if (!planned.ok) return planned;
-    const { version, changes, risks, typos, newChecks, write } = planned.value;
+    const { version, changes, risks, typos, newChecks, recipients = [], write } = planned.value;
     trials.hosts = new Map(planned.value.hosts?.map((host) => [host.service, host]));
     const broken = isRestore ? [] : await trials.unserved(risks);
     const refusing = isRestore ? [] : await trials.refusing(planned.value.hostChanges ?? [], tunnels);
@@ -109,6 +115,7 @@ export function applyHere(c: HubContext, intent: Intent, request: string): Promi
       unserved,
       ...(stranded && { stranded: stranded.map(({ service, reasons }) => ({ service, reasons })) }),
       revived,
+      ...(recipients.length > 0 && { recipients }),
       dropped_hosts: planned.value.droppedHosts,
       failing,
       ...(intent.visitsHomePages && { home_pages: await trials.homePages(planned.value.homePages ?? [], tunnels) }),
@@ -120,6 +127,7 @@ export function applyHere(c: HubContext, intent: Intent, request: string): Promi
     if (write === null) return answered({ ...found, pending: await pendingAt(c, namespace, version) });
     if (unserved.length > 0 && !force) return unsafe(unserved);
     if (unasked.length > 0) return withheld(unasked, intent);
+    if (recipients.length > 0) return untrusted(recipients);
     if (taken && needsConfirmation(taken.value) && !intent.takeOver) return unconfirmed(taken.value);
     const written = await store(c, { action: wanted.kind, ...write }, request);
     if (!written.ok) return written;
@@ -195,6 +203,13 @@ function withheld(revived: readonly Revived[], { wanted }: Intent): Refusal {
   const remedy = wanted.kind === "restore" ? `first apply the backup's sites file with ${flag}` : `add ${flag}`;
   const detail = `${named(findings, ". ")}. The sites were not changed. If you want exactly that, ${remedy}.`;
   return refused(409, "cluster_withheld", detail, { revived });
+}
+
+function untrusted(recipients: readonly Recipient[]): Refusal {
+  const findings = named(recipients.map(recipientText), "; ");
+  const flag = `--allow ${recipients.map(({ cluster_id }) => cluster_id).join(",")}`;
+  const detail = `Nothing was changed, because ${findings}. Remove each cluster that you do not trust, and apply with ${flag}.`;
+  return refused(409, "cluster_withheld", detail, { revived: [], recipients });
 }
 
 function unsafe(unserved: readonly Unserved[]): Refusal {

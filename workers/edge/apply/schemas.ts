@@ -26,9 +26,9 @@ const options = {
     .boolean()
     .optional()
     .openapi({ description: "Confirms that the hubs may change the existing DNS records of new hosts" }),
-  allow: z.array(idSchema).max(1_000).optional().openapi({
+  allow: z.array(idSchema).max(50_000).optional().openapi({
     description:
-      "Clusters that may get requests although they are standbys, are drained, or have a stopped or replaced version",
+      "Clusters that may get requests although they are standbys, are drained, or have a stopped or replaced version. Also the registered clusters that may get a new header of `request_headers`",
   }),
 };
 const namespace = idSchema.default(DEFAULT_NAMESPACE);
@@ -125,6 +125,13 @@ export const appliedSchema = z
       )
       .openapi({
         description: "The clusters that were kept from clients, and could get requests. Each must be allowed",
+      }),
+    recipients: z
+      .array(z.object({ cluster_id: z.string(), services: z.array(z.string()), endpoints: z.array(z.string()) }))
+      .optional()
+      .openapi({
+        description:
+          "In a dry run, the registered clusters that would get a new header of `request_headers`, and that `allow` lacks",
       }),
     dropped_hosts: z
       .array(z.string())

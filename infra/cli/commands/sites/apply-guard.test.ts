@@ -31,28 +31,18 @@ test.each([
   if (!isApplied) expect(messages).toContain("ada has rolled back timeout of the service web");
 });
 
-const cluster = (cluster_id: string, name: string, declared = false): object => ({
-  cluster_id,
-  declared,
-  services: [{ name }],
-  endpoints: [{ url: `https://${cluster_id}.example` }],
-});
-const HARMLESS = [cluster("in-file", "web", true), cluster("other", "api")];
-
 test.each([
-  ["a new header, with a registered cluster", null, [cluster("early", "web")], true],
-  ["a new header, without a registered cluster", null, [], false],
-  ["a new value", "(secret)", [cluster("early", "web")], false],
-])("a change of request_headers asks before a registered cluster gets a secret: %s", async (_, from, last, asks) => {
-  const fields = [{ field: "request_headers.x-key", from, to: "(secret)" }];
-  const changes = [{ action: "change", kind: "service", name: "web", fields }];
-  edge.says = ({ url }) => {
-    if (url.includes("cursor=other")) return [200, { clusters: last, next_cursor: null }];
-    if (url.startsWith("/api/clusters")) return [200, { clusters: HARMLESS, next_cursor: "other" }];
-    return [200, { namespace: "default", version: 2, changed: true, changes, failing: [], unserved: [], pending: [] }];
-  };
-  const result = JSON.stringify(await runGuarded(edge, "rollback", "--json"));
-  expect(result.includes("early at https://early.example would get the request_headers of web")).toBe(asks);
-  const dryRunAndChange = edge.asked.filter(({ url }) => url.startsWith("/api/sites/rollback"));
-  expect(dryRunAndChange).toHaveLength(asks ? 1 : 2);
+  [[], undefined],
+  [
+    ["--yes", "--allow", "standby"],
+    ["early", "standby"],
+  ],
+])("a registered cluster gets a new secret header only with consent: %j", async (flags, allow) => {
+  const recipients = [{ cluster_id: "early", services: ["web"], endpoints: ["https://early.example"] }];
+  const answer = { namespace: "default", changed: true, changes: [], failing: [], unserved: [], pending: [] };
+  edge.says = () => [200, { ...answer, recipients }];
+  const { messages } = await runGuarded(edge, "rollback", "--json", ...flags);
+  expect(messages).toContain("early at https://early.example would get the request_headers of web");
+  const changes = edge.asked.filter(({ method, text }) => method === "POST" && !text.includes('"dry_run":true'));
+  expect(changes.map(({ body }) => body)).toMatchObject(allow ? [{ allow }] : []);
 });

@@ -1,10 +1,10 @@
 /** Guards `mpreg apply` and `mpreg rollback`, which replace all that a namespace declares. */
 import { APPLY_WITHIN_MS } from "../../../../client/timeouts.ts";
-import type { Applied, DeclarationChange } from "../../../../hub-core/apply/answers.ts";
+import { type Applied, type DeclarationChange, recipientText } from "../../../../hub-core/apply/answers.ts";
 import { noClusterText } from "../../../../hub-core/base/service-name.ts";
 import { callOk, type Target } from "../../../base/api.ts";
 import { type Consent, guard } from "../../guard.ts";
-import { lookUp, mustRead, orUnknown, readIfPresent } from "../look-up.ts";
+import { lookUp, readIfPresent } from "../look-up.ts";
 import { failoverLosses } from "./changed-fields.ts";
 
 /** `planned` is the answer to a dry run. */
@@ -16,37 +16,10 @@ export async function guardApply(target: Target, planned: Applied, consent: Cons
   const removals = [...Map.groupBy(lost, ({ kind }) => kind)].map(
     ([kind, own]) => `the namespace ${namespace} would lose ${listed(kind, own)}`,
   );
-  const recipients = await orUnknown(newRecipients(target, planned));
+  const recipients = (planned.recipients ?? []).map(recipientText);
   const losses = [...strandedLines(planned), ...removals, ...changes.flatMap(failoverLosses), ...recipients];
   const adviceOnSecrets = recipients.length > 0 ? "Remove each registered cluster that you do not trust" : undefined;
   await guard(losses, consent, removals.length > 0 ? advice : adviceOnSecrets);
-}
-
-/**
- * Names the registered clusters that would get a new secret header. Any operator could register them until now, and
- * their records do not show who did.
- */
-async function newRecipients(target: Target, { namespace, changes }: Applied): Promise<string[]> {
-  const gainsHeader = ({ kind, fields }: DeclarationChange): boolean =>
-    kind === "service" && fields.some(({ field, from }) => field.startsWith("request_headers.") && from === null);
-  const gaining = new Set(changes.filter(gainsHeader).map(({ name }) => name));
-  if (gaining.size === 0) return [];
-  const lines: string[] = [];
-  let cursor: string | null = null;
-  do {
-    const query: Record<string, string> = { namespace, limit: "1000", ...(cursor !== null && { cursor }) };
-    const page = await mustRead(target, ({ api }) => api.clusters.$get({ query }));
-    for (const { cluster_id, declared, services, endpoints } of page.clusters) {
-      const names = declared ? [] : services.map(({ name }) => name).filter((name) => gaining.has(name));
-      if (names.length === 0) continue;
-      const urls = endpoints.map(({ url }) => url).join(", ");
-      lines.push(
-        `the registered cluster ${cluster_id} at ${urls} would get the request_headers of ${names.join(", ")}`,
-      );
-    }
-    cursor = page.next_cursor;
-  } while (cursor !== null);
-  return lines;
 }
 
 /**

@@ -5,7 +5,7 @@ import { type Command, Option } from "commander";
 import { readRoster } from "../../../../addons/servers/deploy/roster.ts";
 import type { Declaration } from "../../../../client/sites.ts";
 import { APPLY_WITHIN_MS } from "../../../../client/timeouts.ts";
-import type { Applied, DeclarationChange } from "../../../../hub-core/apply/answers.ts";
+import { type Applied, type DeclarationChange, recipientText } from "../../../../hub-core/apply/answers.ts";
 import { formatError } from "../../../../hub-core/base/config/index.ts";
 import { nodeAddressOf } from "../../../../hub-core/base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
@@ -41,7 +41,7 @@ interface ChangeOptions extends TargetOptions {
   readonly dryRun?: boolean;
   readonly force?: boolean;
   readonly overwrite?: boolean;
-  readonly allow?: string[];
+  readonly allow?: string[] | undefined;
   readonly takeOver?: boolean | undefined;
   readonly all?: boolean;
 }
@@ -101,14 +101,14 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
   const namespace = declaration.namespace ?? DEFAULT_NAMESPACE;
   const exported = `mpreg export --namespace ${namespace}`;
   const advice = `An apply replaces all that its namespace declares. To keep the rest, merge this file with the output of ${exported}`;
-  await guardUnlessRefused(target, preview, options, advice);
+  const allow = await guardUnlessRefused(target, preview, options, advice);
   if (!options.dryRun && !options.overwrite && (await isPipeline(options.stateDir, namespace, file)))
     await guard(
       await orUnknown(undoneRollback(target, await preview())),
       options,
       `Correct the file, or copy the output of ${exported}`,
     );
-  const applied = await applyDeclaration(target, declaration, { ...options, source: file });
+  const applied = await applyDeclaration(target, declaration, { ...options, allow, source: file });
   report(applied, options);
   await awaitSingleActive(target, applied, options);
   warnOfMissingReceivers(await receiversAt(target), declaration.notifications?.length ? applied.namespace : undefined);
@@ -200,19 +200,24 @@ export async function confirmingTakeOver<T>(
 }
 
 async function rollBack(options: RollbackOptions): Promise<void> {
-  const { namespace, to: version, dryRun, force, allow } = options;
-  const json = { namespace, version, dry_run: dryRun, force, allow };
+  const { namespace, to: version, dryRun, force } = options;
+  const json = { namespace, version, dry_run: dryRun, force, allow: options.allow };
   const target = await resolveTarget(options, OWN_ROLE);
   const send = (
     header: Record<string, string>,
-    more: { dry_run: true } | { take_over: true | undefined },
+    more: { dry_run: true } | { take_over: true | undefined; allow: string[] | undefined },
   ): Promise<Applied> =>
     callOk(target, ({ api }) => api.sites.rollback.$post({ header, json: { ...json, ...more } }), SLOW);
   const preview = once(() => send(BRIEF, { dry_run: true }));
   if (target.servers && !force) await refuseFormerServers(preview);
-  await guardUnlessRefused(target, preview, options, "mpreg sites --versions lists the versions for --to");
+  const allow = await guardUnlessRefused(
+    target,
+    preview,
+    options,
+    "mpreg sites --versions lists the versions for --to",
+  );
   const applied = await confirmingTakeOver(options.takeOver, (take_over) =>
-    withReceipts(options, (seen) => send(seen, { take_over })),
+    withReceipts(options, (seen) => send(seen, { take_over, allow })),
   );
   report(applied, options);
   await awaitSingleActive(target, applied, options);
@@ -223,17 +228,22 @@ function once(preview: Preview): Preview {
   return () => (answer ??= withProgress(() => "waiting for the hubs", preview()));
 }
 
-/** Skips the guard for a change that the edge will refuse, because a question would then mislead. */
+/**
+ * Skips the guard for a change that the edge will refuse, because a question would then mislead. Returns the value of
+ * `allow`, with the recipients of new secrets that the user has accepted.
+ */
 async function guardUnlessRefused(
   target: Target,
   preview: Preview,
   options: ChangeOptions,
   advice: string,
-): Promise<void> {
-  if (options.dryRun) return;
+): Promise<string[] | undefined> {
+  const { dryRun, allow } = options;
+  if (dryRun) return allow;
   const planned = await preview();
-  if (missingFlags(planned, { ...options, takeOver: true }).length === 0)
-    await guardApply(target, planned, options, advice);
+  if (missingFlags(planned, { ...options, takeOver: true }).length > 0) return allow;
+  await guardApply(target, planned, options, advice);
+  return planned.recipients?.map(({ cluster_id }) => cluster_id).concat(allow ?? []) ?? allow;
 }
 
 /** The flags without which the edge refuses the change. An older edge reports no revived clusters. */
@@ -265,6 +275,10 @@ function report(applied: Applied, options: ChangeOptions): void {
       MOST_NAMED,
     ),
     revived.map(({ cluster_id, reason }) => `warning: ${cluster_id} can get requests, although ${visibleLine(reason)}`),
+    firstOf(
+      (applied.recipients ?? []).map((each) => `warning: ${visibleLine(recipientText(each))}`),
+      MOST_NAMED,
+    ),
     changes.flatMap(failoverWarnings),
     failing.map(({ cluster_id, reason }) => `warning: ${cluster_id} fails its check: ${visibleLine(reason)}`),
     homePageWarnings(applied.home_pages),
