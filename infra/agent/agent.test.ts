@@ -4,6 +4,7 @@ import { UnreachableError } from "../../client/errors.ts";
 import { parseClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import { Agent } from "./agent.ts";
 import { HubSocket, SocketClosed } from "./hub-socket.ts";
+import { ServiceChecks } from "./service-checks.ts";
 import { Standby } from "./standby.ts";
 
 const FILE = `
@@ -93,7 +94,7 @@ test("an agent that stops while its hub fails drains and removes its cluster onc
   });
 });
 
-test("an agent retries its drain only until drain_timeout", async () => {
+test("an agent without open requests retries its drain for only 25 s", async () => {
   expect(await stopDuringOutage(Infinity)).toMatchObject({ error: expect.any(UnreachableError), tookMs: 25_000 });
 });
 
@@ -126,4 +127,54 @@ test.each([
   stop.abort();
   await vi.advanceTimersByTimeAsync(120_000);
   expect((await ended) - stoppedAt).toBe(expectedMs);
+});
+
+/** Starts an agent whose hub accepts everything. `stop` resolves to the time that the agent takes to end. */
+function startAccepted(): { stop(): Promise<number> } {
+  const parsed = parseClusterFile(FILE, {});
+  if (!parsed.ok) throw new Error("the cluster file is invalid");
+  const ask = async (): Promise<object> => ({ status: 200, body: { registration: 1 } });
+  const socket = { ask, ping: ask, close: () => null, closing: null, ended: new AbortController().signal };
+  vi.spyOn(HubSocket, "open").mockResolvedValue(socket as unknown as HubSocket);
+  const stop = new AbortController();
+  const context = { edges: ["http://a"], token: async () => null, coordinates: null, namespace: null, log: () => null };
+  const ended = new Agent({ ...context, file: parsed.value, stop: stop.signal }).run().then(() => Date.now());
+  return {
+    async stop() {
+      const stoppedAt = Date.now();
+      stop.abort();
+      await vi.advanceTimersByTimeAsync(200_000);
+      return (await ended) - stoppedAt;
+    },
+  };
+}
+
+test.each([
+  ["waits for a request that takes as long as the proxy allows", 120_000, 120_000],
+  ["ends although a request never does", Infinity, 125_000],
+])("a stopped agent %s", async (_, requestMs, expectedMs) => {
+  vi.useFakeTimers();
+  const endsAt = Date.now() + 2_000 + requestMs;
+  vi.spyOn(ServiceChecks.prototype, "read").mockImplementation(async () => [
+    { name: "s", isChecked: true, healthy: true, reason: null, load: 0, failing: [], inFlight: +(Date.now() < endsAt) },
+  ]);
+  const agent = startAccepted();
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(await agent.stop()).toBe(expectedMs);
+});
+
+test("an agent asks its hub once a minute to probe an endpoint that has only ever refused connections", async () => {
+  vi.useFakeTimers({ toFake: ["Date", "performance", "setTimeout", "clearTimeout", "setInterval", "clearInterval"] });
+  const send = vi.spyOn(Edges.prototype, "send").mockImplementation(async () => new Response(null, { status: 202 }));
+  const checksAfter = async (seconds: number): Promise<number> => {
+    for (let passed = 0; passed < seconds; passed++) {
+      await vi.advanceTimersByTimeAsync(1_000);
+      // The connections are real.
+      await new Promise(setImmediate);
+    }
+    return send.mock.calls.filter(([path]) => path === "/api/clusters/c/check").length;
+  };
+  const agent = startAccepted();
+  expect([await checksAfter(14), await checksAfter(40), await checksAfter(60)]).toEqual([0, 1, 2]);
+  await agent.stop();
 });

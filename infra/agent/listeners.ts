@@ -8,10 +8,13 @@ const CONNECT_WITHIN_MS: DurationMs = 2_000;
 
 /**
  * An agent may be unable to reach its own public address. So only a refusal counts, and only from an endpoint that has
- * accepted a connection before.
+ * accepted a connection before. Even an address of this machine may refuse only local programs, as behind a redirect of
+ * its firewall.
  */
 export class Listeners {
   readonly #states = new Map<string, "accepts" | "refuses">();
+  /** The endpoints that have refused a connection, and never accepted one. */
+  readonly #unreached = new Set<string>();
   readonly #connecting = new Set<string>();
   readonly #onChange: () => void;
 
@@ -28,12 +31,19 @@ export class Listeners {
     const socket = connect({ host, port, timeout: CONNECT_WITHIN_MS }).unref();
     socket.once("connect", () => {
       socket.destroy();
+      this.#unreached.delete(url);
       this.#note(url, "accepts");
     });
     socket.on("error", ({ code }: NodeJS.ErrnoException) => {
-      if (code === "ECONNREFUSED" && this.#states.has(url)) this.#note(url, "refuses");
+      if (code !== "ECONNREFUSED") return;
+      if (this.#states.has(url)) this.#note(url, "refuses");
+      else this.#unreached.add(url);
     });
     socket.once("timeout", () => socket.destroy()).once("close", () => this.#connecting.delete(url));
+  }
+
+  get hasUnreached(): boolean {
+    return this.#unreached.size > 0;
   }
 
   problemAt(url: string): string | null {

@@ -200,6 +200,8 @@ export function thresholdIn(answer: unknown): number {
 
 export function hasChanged(report: HeartbeatBody, told: HeartbeatBody): boolean {
   if (String(report.failing_endpoints) !== String(told.failing_endpoints)) return true;
+  // A drain must not take the application for idle. The return to 0 can wait for the next heartbeat.
+  if (report.in_flight && !told.in_flight) return true;
   // Above the capacity, only the requests in flight show how long the queue is.
   const hasQueue = ({ services }: HeartbeatBody): boolean =>
     Object.values(services).some(({ load = 0 }) => load >= NEARLY_FULL);

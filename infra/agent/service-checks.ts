@@ -73,6 +73,11 @@ export class ServiceChecks {
     }));
   }
 
+  /** True if an endpoint without a check has refused every connection of this agent. Only a hub can judge it. */
+  get hasUnreachedEndpoint(): boolean {
+    return this.#listeners.hasUnreached;
+  }
+
   /** Call when results leave for a hub. */
   noteReport(): void {
     this.#keptUntil = steadyNow() + SAFE_PART_OF_TTL * (this.#file.ttlMs ?? Infinity);

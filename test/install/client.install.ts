@@ -42,7 +42,7 @@ test("a program in TypeScript and a DNS client find the cluster that the agent h
     console.log(clusters.map((cluster) => cluster.cluster_id).join(), chosen.url);`;
   await project.write("program.ts", program);
   await project.run(`'${join(root, "node_modules/.bin/tsc")}' --strict --module nodenext program.ts`);
-  await expect.poll(() => project.run("node program.js")).toContain("orders-paris http://127.0.0.1:3000");
+  await expect.poll(() => project.run("node program.js")).toContain("orders-paris tcp://127.0.0.1:3000");
   const resolver = new Resolver();
   resolver.setServers([`127.0.0.1:${dnsPort}`]);
   await expect.poll(() => resolver.resolveSrv("orders.service.mpreg")).toMatchObject([{ port: 3000 }]);

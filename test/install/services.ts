@@ -4,8 +4,9 @@ import { expect, onTestFinished } from "vitest";
 import { sitesFile, startCopy, visit } from "../planet/visitors.ts";
 import type { Project, Running } from "./project.ts";
 
+/** Nothing listens at the endpoint, and neither agents nor hubs probe one of this scheme. */
 export const CLUSTER_FILE = `
-cluster: { id: orders-paris, place: Paris, endpoints: ["http://127.0.0.1:3000"] }
+cluster: { id: orders-paris, place: Paris, endpoints: ["tcp://127.0.0.1:3000"] }
 services: [{ name: orders }]
 agent: { drain_timeout: 1.0 }
 `;

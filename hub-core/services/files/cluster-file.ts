@@ -114,7 +114,8 @@ export interface ClusterFile {
 }
 
 const INTERVAL_S = 2;
-const DRAIN_TIMEOUT_S = 25;
+/** A request may begin in the first seconds of a drain, and then take the two minutes of a service's default `timeout`. */
+const DRAIN_TIMEOUT_S = 125;
 /** Default TTL for a cluster without a hub-side check, whose failure only missing heartbeats can reveal. */
 const TTL_UNCHECKED_S = 15;
 
