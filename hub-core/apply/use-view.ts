@@ -43,5 +43,6 @@ export function useOf(
     idle_ms: busyAt === undefined ? null : Math.abs(now - busyAt),
     dns,
     readiness: hub.registry.readiness(id, now),
+    in_flight: hub.registry.inFlight(id),
   };
 }

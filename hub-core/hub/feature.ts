@@ -39,6 +39,7 @@ export interface Host {
     | "fullness"
     | "mayLackClusters"
     | "publishRecord"
+    | "inFlight"
     | "readiness"
     | "selfRecords"
     | "setEjected"

@@ -280,6 +280,11 @@ export class Registry {
     return this.#owned.cluster(id)?.readiness(now);
   }
 
+  /** The last reported number, which the record may not have yet. Undefined unless this hub owns the cluster. */
+  inFlight(id: ClusterId): number | undefined {
+    return this.#owned.cluster(id)?.inFlight;
+  }
+
   /** Replaces the ejections in the records of this hub's clusters. */
   setEjected(all: readonly Ejection[], ctx: Context): void {
     this.#owned.setEjected(all, ctx);

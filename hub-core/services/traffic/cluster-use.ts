@@ -22,6 +22,8 @@ export interface UseView {
   }[];
   /** Only the owner knows it. */
   readonly readiness?: Readiness | undefined;
+  /** The open requests that the application has last reported. Only the owner knows the present number. */
+  readonly in_flight?: number | undefined;
 }
 
 export interface Delays {

@@ -237,3 +237,21 @@ test("TRAFFIC-4: a hub counts the rows that its two tables fold or drop", () => 
     { labels: { bound: "traffic_rows" }, value: 2 * 3 },
   ]);
 });
+
+test("SITE-32: a hub reports the requests under way at a site in maintenance, and its own cluster's in_flight", () => {
+  const { world, api } = new Lab();
+  api.apply("g", declaration([service("web", [cluster("a", "east")])]));
+  const idleAfterReport = (): number | null => {
+    const batch = { sender: "edge", number: 1, rows: [], busy: ["a"] };
+    world.hubs.get("g")?.features.view.traffic.ledger.receive(batch, world.now);
+    return answerOf(api.ask("g", { kind: "cluster-use", clusterId: "a" })).idle_ms;
+  };
+  expect(idleAfterReport()).toBeNull();
+  api.maintain("g", "web.default.test", true);
+  expect(idleAfterReport()).toBe(0);
+
+  const registered = { clusterId: "b", endpoints: [{ url: "https://b.example" }], services: [{ name: "api" }] };
+  const { hub_id } = answerOf(api.ask("g", { kind: "cluster-register", cluster: registered, assigned: true }));
+  answerOf(api.ask(hub_id, { kind: "cluster-heartbeat", clusterId: "b", inFlight: 3 }));
+  expect(answerOf(api.ask(hub_id, { kind: "cluster-use", clusterId: "b" })).in_flight).toBe(3);
+});

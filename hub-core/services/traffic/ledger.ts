@@ -28,13 +28,16 @@ const REQUESTS_SIZE = 400_000;
 const SAVE_REQUESTS_EVERY_MS: DurationMs = 10_000;
 
 type LedgerParts = Pick<Host, "config" | "departure" | "metrics" | "registry" | "storage"> & {
-  readonly declarations: { readonly rules: { readonly rules: readonly Pick<Declaration, "sites">[] } };
+  readonly declarations: {
+    readonly rules: { readonly rules: readonly Pick<Declaration, "sites">[] };
+    readonly closed: ReadonlySet<string>;
+  };
 };
 
 export class Ledger {
   /** Everything since the hub's start, for metrics. */
   readonly totals: TrafficTable;
-  /** When a request was last reported as under way at each drained cluster. The oldest comes first. */
+  /** When a request was last reported as under way at each awaited cluster. The oldest comes first. */
   readonly busyAt = new BoundedMap<ClusterId, Millis>(MAX_DRAINED);
   /** Each gets the new rows of every batch, and its samples. A sample that arrives twice replaces itself. */
   readonly listeners: ((rows: readonly TrafficRow[], samples: readonly Sample[], now: Millis) => void)[] = [];
@@ -67,7 +70,7 @@ export class Ledger {
     this.#forgetDeparted(now);
     for (const cluster of batch?.busy ?? []) {
       this.busyAt.delete(cluster);
-      if (this.#hub.registry.catalog.cluster(cluster)?.record.draining) this.busyAt.set(cluster, now);
+      if (this.#isAwaited(cluster)) this.busyAt.set(cluster, now);
     }
     // A request that arrives twice is listed once.
     for (const request of batch?.requests ?? []) this.#requests.add(request);
@@ -88,8 +91,15 @@ export class Ledger {
     this.#forgetAt = now + STEP_MS.minute;
     const { catalog } = this.#hub.registry;
     this.totals.take(({ cluster }) => cluster !== "" && !catalog.cluster(cluster));
-    for (const cluster of this.busyAt.keys())
-      if (!catalog.cluster(cluster)?.record.draining) this.busyAt.delete(cluster);
+    for (const cluster of this.busyAt.keys()) if (!this.#isAwaited(cluster)) this.busyAt.delete(cluster);
+  }
+
+  /** Commands wait for the requests of a drained cluster, and of a service whose sites are all in maintenance. */
+  #isAwaited(cluster: ClusterId): boolean {
+    const record = this.#hub.registry.catalog.cluster(cluster)?.record;
+    if (!record) return false;
+    const { closed } = this.#hub.declarations;
+    return record.draining || record.services.some(({ name }) => closed.has(`${record.namespace}/${name}`));
   }
 
   tick(ctx: Context): void {

@@ -13,15 +13,18 @@ type Scene = Partial<UseView> & {
   readonly silent?: string[];
   readonly own?: object;
   readonly other?: object;
-  readonly in_flight?: number;
+  /** The number in the cluster's record, which is published later than its owner knows it. */
+  readonly published?: number;
+  readonly lastsS?: number;
   readonly sites?: object[];
   readonly withheld?: Record<string, string>;
 };
 const EJECTED = { healthy: false, failing_endpoints: [{ reason: "7 requests hung" }] };
+const FAILED = { readiness: { fault: "refused", age_ms: 0 } };
 const SITE = { hosts: ["shop.example"], service: "web", paths: [] };
 const RECORD = { host: "shop.example", clear_in_ms: null, stays: null, is_back: false };
 
-/** Runs against Cloudflare's delays. `scene` holds for the first 100 s. Returns the seconds until the write and the end. */
+/** Runs against Cloudflare's delays. `scene` holds for the first 100 s by default. Returns the seconds until the write and the end. */
 async function timed(
   wait: typeof drainAndWait,
   scene: Scene,
@@ -32,7 +35,7 @@ async function timed(
   onTestFinished(() => void vi.useRealTimers());
   const start = performance.now();
   const seconds = (): number => (performance.now() - start) / 1_000;
-  const now = (): Scene => (seconds() < 100 ? scene : {});
+  const now = (): Scene => (seconds() < (scene.lastsS ?? 100) ? scene : {});
   const times: number[] = [];
   const write = { $post: () => times.push(seconds()) };
   const usual = {
@@ -49,7 +52,14 @@ async function timed(
     withheld: scene.withheld?.[cluster_id],
   }));
   const api = {
-    clusters: { ":id": { drain: write, undrain: write, check: { $post: () => null }, $get: now } },
+    clusters: {
+      ":id": {
+        drain: write,
+        undrain: write,
+        check: { $post: () => null },
+        $get: () => ({ in_flight: now().published }),
+      },
+    },
     sites: {
       $get: () => ({
         sites: scene.sites ?? [SITE],
@@ -82,7 +92,9 @@ test.each<[string, Scene, number]>([
   ["the TTL", { dns: [{ ...RECORD, clear_in_ms: 1 }] }, 100 + 29],
   ["another active cluster", { active: { cluster_id: "a", automatic_failover: true } }, 100 + 29],
   ["a request under way", { idle_ms: 28_000 }, 100],
-  ["the requests that the application reports", { in_flight: 1 }, 100],
+  ["the requests that the application reports", { in_flight: 1, lastsS: 300 }, 300],
+  ["those requests at a hub that only publishes them", { published: 1 }, 100],
+  ["the last requests of a failed application for 2 minutes", { ...FAILED, in_flight: 1, lastsS: 900 }, 76 + 120],
 ])("SITE-31: a drain waits for %s, with and without a site", async (_, scene, end) => {
   expect(await timed(drainAndWait, scene)).toEqual([0, end]);
   expect(await timed(drainAndWait, { ...scene, sites: [] })).toEqual([0, end]);
@@ -127,4 +139,8 @@ test("ACTIVE-13: a drain does not wait for a former primary to take over", async
 
 test.each(["stopped", "replaced"])("SITE-31: a drain sends no visitor to a %s version", async (b) => {
   await expect(timed(drainAndWait, { withheld: { b } })).rejects.toThrow(new RegExp(`${b}.*Nothing was changed`));
+});
+
+test("SITE-31: a drain fails if the application still reports open requests at the timeout", async () => {
+  await expect(timed(drainAndWait, { in_flight: 3, lastsS: 900 })).rejects.toThrow(/3 open requests.*still be in use/);
 });

@@ -1,4 +1,4 @@
-/** `--wait` of `mpreg clusters drain` and `undrain`. */
+/** Waits until clusters are out of use or back in use, as for `--wait` of `mpreg clusters drain` and `undrain`. */
 import type { Cluster } from "../../../../client/answers.ts";
 import type { ListedService, SiteList } from "../../../../hub-core/apply/answers.ts";
 import { SERVICE_DEFAULTS } from "../../../../hub-core/services/declaration/service-defaults.ts";
@@ -38,7 +38,7 @@ export async function drainAndWait(
   const drained = await callOk(target, ({ api }) => api.clusters[":id"].drain.$post(inputOf(id)));
   const known = new Spell();
   const unused = new Spell();
-  const loaded = new Spell();
+  const failed = new Spell();
   await waitFor(timeoutMs, `${id} stays drained, but may still be in use`, async () => {
     const [use, list] = await Promise.all([useOf(target, id), sites()]);
     const { views, spread_ms, report_ms } = use;
@@ -51,17 +51,47 @@ export async function drainAndWait(
     if (holder) return holder;
     if (!isReported)
       return { text: `the last requests arrive and end, in about ${seconds(spread_ms + report_ms)}`, isTimed: true };
-    const isBusy = views.some(({ idle_ms }) => idle_ms !== null && idle_ms < report_ms);
-    if (isBusy) return { text: "a request is still under way" };
-    // Only the application sees the callers of routes and DNS. Its number may include connections that never end.
-    const { in_flight: open } = await callOk(target, ({ api }) => api.clusters[":id"].$get(inputOf(id)));
-    if (!open || loaded.lasts(true, SERVICE_DEFAULTS.timeout_ms)) return null;
-    return {
-      text: `the application reports open requests, which get ${seconds(SERVICE_DEFAULTS.timeout_ms)} to end`,
-      isTimed: true,
-    };
+    if (isBusy(use)) return { text: "a request is still under way" };
+    // Only the application sees the callers of routes and DNS.
+    const open = await openRequestsAt(target, id, views);
+    // A failed application cannot take its last number back, so its requests get the time that a request may take.
+    const hasFailed = views.some(({ readiness }) => readiness?.fault);
+    if (failed.lasts(hasFailed, SERVICE_DEFAULTS.timeout_ms) || !open) return null;
+    return { text: `the application reports ${open} open request${open > 1 ? "s" : ""}`, isTimed: hasFailed };
   });
   return drained;
+}
+
+/** A hub of 0.6.0 gives the number only in the cluster's record, which may be behind. */
+async function openRequestsAt(target: Target, id: string, views: readonly UseView[]): Promise<number> {
+  const atOwner = views.find(({ in_flight }) => in_flight !== undefined)?.in_flight;
+  return atOwner ?? (await callOk(target, ({ api }) => api.clusters[":id"].$get(inputOf(id)))).in_flight;
+}
+
+/** Returns once no request is under way at the clusters. Call it when no edge or site sends them new ones. */
+export async function awaitIdle(
+  target: Target,
+  ids: readonly string[],
+  timeoutMs: number,
+  outcome: string,
+): Promise<void> {
+  const [startedAt, busy] = [performance.now(), new Set(ids)];
+  await waitFor(timeoutMs, outcome, async () => {
+    for (const id of busy) {
+      const waitedMs = performance.now() - startedAt;
+      const use = await useOf(target, id);
+      if (waitedMs < use.report_ms)
+        return { text: `the last requests end, in about ${seconds(use.report_ms)}`, isTimed: true };
+      const obstacle = isBusy(use) ? { text: `a request is still under way at ${id}` } : laggards(use, () => true);
+      if (obstacle) return obstacle;
+      busy.delete(id);
+    }
+    return null;
+  });
+}
+
+function isBusy({ views, report_ms }: ClusterUse): boolean {
+  return views.some(({ idle_ms }) => idle_ms !== null && idle_ms < report_ms);
 }
 
 /** The cluster stays drained until it passes a new check, so that a broken release gets no visitor and causes no alert. */

@@ -19,7 +19,23 @@ test.each([
   [["www.shop.example", "shop.example"], undefined, true],
 ])("maintenance on is guarded if it closes other hosts: %j, since %s", async (hosts, maintenance_since, goesOn) => {
   const site = { namespace: "default", hosts, service: "web", paths: [], maintenance_since };
-  edge.says = () => [200, { sites: [site], hosts, spread_ms: 0 }];
+  edge.says = () => [200, { sites: [site], services: [], hosts, spread_ms: 0 }];
   const { hasWritten, messages } = await runGuarded(edge, "maintenance", "on", "www.shop.example");
   expect([hasWritten, messages.includes("api.shop.example would get 503 too")]).toEqual([goesOn, !goesOn]);
+});
+
+test.each([
+  ["returns when the open requests have ended", "1m", "maintenance is on for shop.example"],
+  ["fails if one outlasts the timeout", "0", "under way at a. Maintenance is on"],
+])("SITE-32: maintenance on %s", async (_, timeout, message) => {
+  const site = { namespace: "default", hosts: ["shop.example"], service: "web", paths: [] };
+  const web = { namespace: "default", name: "web", clusters: [{ cluster_id: "a" }] };
+  const idleMs = [0, 0, 5];
+  edge.says = ({ url }) =>
+    url.startsWith("/api/traffic/use")
+      ? [200, { views: [{ idle_ms: idleMs.shift() }], silent: [], report_ms: 1 }]
+      : [200, { sites: [site], services: [web], hosts: site.hosts, spread_ms: 0 }];
+  const { out, messages } = await runGuarded(edge, "maintenance", "on", "shop.example", "--timeout", timeout);
+  expect(out + messages).toContain(message);
+  expect(idleMs.length === 0).toBe(timeout !== "0");
 });

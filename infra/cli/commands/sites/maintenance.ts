@@ -7,8 +7,10 @@ import { servicesOf } from "../../../../hub-core/services/declaration/service-ho
 import { callOk, segment, type Target } from "../../../base/api.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
+import { durationMs, FURTHEST_MS } from "../../parse-time.ts";
 import { commandNamespace } from "../../project.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+import { awaitIdle } from "../catalog/cluster-waits.ts";
 import { withHint } from "../look-up.ts";
 import { waitOut } from "../spread.ts";
 
@@ -16,22 +18,33 @@ const NOT_A_SITE = "This command closes a site. To take one cluster out of servi
 const RECHECKS = 10;
 const RECHECK_MS = 1_000;
 
+interface TurnOptions extends TargetOptions, Consent {
+  /** Only `on` has it. */
+  readonly timeout?: string;
+}
+
 export function maintenanceCommand(command: Command): Command {
   const verb = (name: string, description: string): Command =>
     withTarget(command.command(name).description(description))
       .argument("<host>", "one of the site's hosts, or its URL")
-      .action((host: string, options: TargetOptions) => turn(name === "on", host.trim(), options));
-  verb("on", "Show the site's when_down page, and print a link with which the team gets through.");
+      .action((host: string, options: TurnOptions) => turn(name === "on", host.trim(), options));
+  verb("on", "Show the site's when_down page, and print a link with which the team gets through.").option(
+    "--timeout <time>",
+    "how long to wait for open requests",
+    "5m",
+  );
   verb("off", "Let visitors reach the site again.");
   return command;
 }
 
-async function turn(on: boolean, typed: string, options: TargetOptions & Consent): Promise<void> {
+async function turn(on: boolean, typed: string, options: TurnOptions): Promise<void> {
+  const timeoutMs = durationMs(options.timeout ?? "0", "--timeout", { mostMs: FURTHEST_MS });
   const target = await resolveTarget(options, "operator");
   const hasScheme = typed.includes("://");
   const url = URL.parse(hasScheme ? typed : `https://${typed}`);
   const host = hostName(url?.host ?? typed);
-  const { sites } = await listed(target);
+  const list = await listed(target);
+  const { sites } = list;
   const site = sitesByHost(sites).find(host);
   if (on && site && !site.maintenance_since) await guard(otherHosts(site.hosts, host), options);
   if (!on && site?.maintenance_since) await recheck(target, site);
@@ -42,6 +55,7 @@ async function turn(on: boolean, typed: string, options: TargetOptions & Consent
   );
   // The next line of a script may stop the database.
   await waitOut("the change reaches every visitor", answer.spread_ms);
+  if (on && site) await awaitIdle(target, clustersClosedWith(site, list), timeoutMs, "Maintenance is on");
   endSteps();
   // A local planet serves its sites at the port of its API.
   const local = host.endsWith(".localhost") ? Object.assign(new URL(target.url), { hostname: host }) : null;
@@ -53,6 +67,15 @@ async function turn(on: boolean, typed: string, options: TargetOptions & Consent
       ? `maintenance is on for ${hosts}\nThis link lets your team through:\n${link}`
       : `maintenance is off for ${hosts}`,
   );
+}
+
+/** Leaves out the services that another site keeps in use. */
+function clustersClosedWith(site: SiteList["sites"][number], { sites, services }: SiteList): string[] {
+  const open = sites.filter((each) => each !== site && each.namespace === site.namespace && !each.maintenance_since);
+  const closed = new Set(servicesOf(site)).difference(new Set(open.flatMap(servicesOf)));
+  return services
+    .filter(({ namespace, name }) => namespace === site.namespace && closed.has(name))
+    .flatMap(({ clusters }) => clusters.map(({ cluster_id }) => cluster_id));
 }
 
 /** A user who names a host also means that host with or without `www.`. */
