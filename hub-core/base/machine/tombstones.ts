@@ -38,6 +38,8 @@ export interface Confirmer {
   /** Schedules a round, because the holder's tombstones have changed. */
   changed(now: Millis): void;
   isConfirmed(deletion: Deletion, isCrowded?: boolean): boolean;
+  /** True if a hub that has left may hold what was deleted. */
+  concernsLeftHub(deletion: Deletion): boolean;
   /** True once this hub has every record that its region's lean hubs had when they were asked about the tombstone. */
   speaksForRegion(fingerprint: number): boolean;
   awaited(): Awaited;
@@ -49,8 +51,12 @@ export function adviceOn({ failed }: Awaited): string {
   return `Deletions are kept until ${failed.join(", ")} can confirm them. Start each of these hubs, or run "mpreg hubs remove" for one that is gone for good.`;
 }
 
-/** The causal contexts of deleted eventual keys, which a node keeps after their tombstones have gone. */
+/** The storage that may still hold what was deleted: that of a hub that has left, or only an earlier copy of a disk. */
+export type StaleStorage = "left-hub" | "disk-copy";
+
+/** The causal contexts of deleted eventual keys, which a hub keeps after their tombstones have gone. */
 export interface PastDeletions {
+  guardsAgainst(stale: StaleStorage): boolean;
   of(key: string): Contribution | null;
-  store(key: string, deletion: Contribution, ctx: Context): void;
+  store(key: string, deletion: Contribution, stale: StaleStorage, ctx: Context): void;
 }

@@ -237,3 +237,27 @@ test("REG-60: a drain waits for its next instance, however many others wait", ()
   world.run(1_000);
   expect(catalogs()).toEqual(["c0 drained"]);
 });
+
+test("REG-109: clusters stay removed when a hub returns that was no longer awaited", () => {
+  const { world, ask, add, remove, deploy, catalogs, restart, waiting } = fleet({
+    hubs: planet(2, 0),
+    limits: { maxClusters: 500 },
+  });
+  const ids = Array.from({ length: 0.75 * MAX_UNCONFIRMED }, (_, i) => `c${i}`);
+  for (const id of [...ids, "kept"]) add("r2", id);
+  world.run(1_000);
+  world.kill("r2");
+  world.run(60_000);
+  ask("g", { kind: "hub-remove", hubId: "r2" });
+  expect(ids.map((id) => remove("r1", id))).not.toContain(false);
+  for (let week = 0; week < 3; week++) {
+    deploy(["r1"], 2);
+    world.leap(WEEK);
+  }
+  expect(waiting()).toBeLessThan(ids.length);
+  expect(add("r1", "c0").ok).toBe(true);
+  restart(["g", "r1"]);
+  world.start("r2");
+  world.run(20_000);
+  expect(catalogs()).toEqual(["c0,kept"]);
+});

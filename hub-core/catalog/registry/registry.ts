@@ -93,7 +93,7 @@ export class Registry {
   readonly audits: AuditRecords;
   readonly absences: Absences;
   readonly confirmations: Confirmations;
-  readonly pastDeletions: StoredDeletions | null;
+  readonly pastDeletions: StoredDeletions;
   readonly declared: DeclaredClusters;
   readonly idempotentWrites: IdempotentWrites;
   readonly #tombstones: ClusterTombstones;
@@ -149,7 +149,10 @@ export class Registry {
     };
     this.regions = new RememberedRegions(shared);
     this.audits = new AuditRecords(store, log);
-    this.pastDeletions = isNode(config) ? new StoredDeletions(self.hubId, options.storedRecords, metrics) : null;
+    this.pastDeletions = new StoredDeletions(
+      { self: self.hubId, isNode: isNode(config), metrics },
+      options.storedRecords,
+    );
     const run = { self: self.hubId, hasRunBefore: options.seqCeiling > 0 };
     this.absences = new Absences(
       { ...run, goneSince: (hub) => catalog.directory.goneSince(hub) },

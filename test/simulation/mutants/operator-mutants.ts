@@ -58,7 +58,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   {
     name: "lets a disk's snapshot revive an eventual key",
     file: "hub-core/protocols/state/eventual/revivals.ts",
-    find: "if (deletion) past.store(key, deletion, ctx);",
+    find: "if (deletion) past.store(key, deletion, stale, ctx);",
     replace: "",
     scenario: SNAPSHOTS,
     withinSeeds: 6,

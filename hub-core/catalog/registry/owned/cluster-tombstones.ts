@@ -18,8 +18,7 @@ import type { StoredDeletions } from "../records/stored-deletions.ts";
 import type { Uses } from "./parts.ts";
 
 interface Options extends Uses<"log" | "succession" | "outlines" | "occupancy" | "confirmer"> {
-  /** Null unless the hub is a node. */
-  readonly past: StoredDeletions | null;
+  readonly past: StoredDeletions;
   drop(id: ClusterId, now: Millis): void;
   offerOf(record: ClusterRecord): string;
 }
@@ -43,6 +42,8 @@ export class ClusterTombstones implements TombstoneHolder {
   #size = 0;
   /** The clusters whose records have changed in this step. */
   readonly #unreviewed = new Set<ClusterId>();
+  /** Those of them whose tombstone was confirmed in this step. */
+  readonly #justConfirmed = new Set<ClusterId>();
   /** When the oldest of this hub's own tombstones reaches its TTL. */
   #ripeAt: Millis = Number.POSITIVE_INFINITY;
 
@@ -126,8 +127,12 @@ export class ClusterTombstones implements TombstoneHolder {
   /** Call for every change of a cluster's record. `rumor` is undefined if the record was dropped. */
   changed(origin: HubId, key: string, rumor: Rumor | undefined, now: Millis): void {
     const body = rumor?.body;
-    if (body && "clusterId" in body && (this.#o.past || this.#o.log.newest(key)?.body.kind === "tombstone"))
-      this.#unreviewed.add(body.clusterId);
+    const { past, log } = this.#o;
+    if (body && "clusterId" in body) {
+      const wasRemoved = past.has(key) || log.newest(key)?.body.kind === "tombstone";
+      if (body.kind !== "cluster" || wasRemoved) this.#unreviewed.add(body.clusterId);
+      if (body.kind === "tombstone" && rumor.expiresAt !== null) this.#justConfirmed.add(body.clusterId);
+    }
     const held = this.#unconfirmed.get(origin) ?? new Map<string, Unconfirmed>();
     const before = held.size;
     if (body?.kind === "tombstone" && rumor?.expiresAt === null)
@@ -140,26 +145,34 @@ export class ClusterTombstones implements TombstoneHolder {
     if (held.size !== before || (this.#size > 0 && rumor?.body.kind !== "cluster")) this.#o.confirmer.changed(now);
   }
 
-  /** Stores users' removals, and repeats one that an earlier copy of a disk has undone (FENCE-6). */
+  /** Stores users' removals, and repeats one that stale storage has undone (FENCE-6, REG-109). */
   review(ctx: Context): void {
     const { catalog, log, past } = this.#o;
     for (const id of this.#unreviewed) {
       const body = catalog.claims.winner(id)?.body;
-      if (body?.kind === "tombstone" && isEndOfLifetime(body.incarnation) && body.deletedAt > this.removedAt(id))
-        past?.storeRemoval(body, ctx);
+      if (body?.kind === "tombstone" && isEndOfLifetime(body.incarnation)) this.#storeRemoval(body, ctx);
       // The next registration has the drain and the window now, and may end them.
       const own = log.newest(recordKeys.cluster(id));
       if (own?.body.kind === "tombstone" && own.expiresAt === heldUntil(own.body) && body !== own.body)
         this.#publish(own.body, this.#expiryOf(own.body, ctx.now), ctx);
-      const stored = body?.kind === "cluster" && past?.removalOf(id);
+      const stored = body?.kind === "cluster" && past.removalOf(id);
       if (stored && undoes(body, stored, ctx.now)) this.repeat(stored, ctx);
     }
     this.#unreviewed.clear();
+    this.#justConfirmed.clear();
+  }
+
+  #storeRemoval(body: ClusterTombstone, ctx: Context): void {
+    const { past, confirmer } = this.#o;
+    const deletion = { fingerprint: fingerprintOf(body), usedSince: body.usedSince };
+    const isReleased = this.#justConfirmed.has(body.clusterId) && confirmer.concernsLeftHub(deletion);
+    const stale = isReleased ? "left-hub" : "disk-copy";
+    if (past.guardsAgainst(stale)) past.storeRemoval(body, stale, ctx);
   }
 
   /** A new registration must be dated after this time, even if the clock was set back. By default, all namespaces count. */
   removedAt(id: ClusterId, namespace?: string): Millis {
-    const { deletedAt = 0, removal } = this.#o.past?.removalOf(id) ?? {};
+    const { deletedAt = 0, removal } = this.#o.past.removalOf(id) ?? {};
     return removal && namespace !== undefined && removal.namespace !== namespace ? 0 : deletedAt;
   }
 

@@ -113,6 +113,11 @@ export class Confirmations implements Confirmer {
     return until > 0 && usedSince <= until;
   }
 
+  concernsLeftHub({ usedSince = 0 }: Deletion): boolean {
+    const { left } = this.#lastContact;
+    return left > 0 && usedSince <= left;
+  }
+
   speaksForRegion(fingerprint: number): boolean {
     return this.#lean.every((hub) => {
       const report = this.#reports.get(hub);

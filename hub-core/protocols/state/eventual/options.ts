@@ -17,7 +17,7 @@ export interface EventualOptions {
   readonly metrics: Metrics;
   readonly catalog: CatalogView & { readonly changes: { readonly presence: number } };
   readonly confirmer: Confirmer;
-  readonly pastDeletions?: PastDeletions | null;
+  readonly pastDeletions: PastDeletions;
   /** Returns 507 if these records, by their keys, exceed the space for eventual keys. */
   refusal(records: ReadonlyMap<string, RecordBody>, purpose: "write" | "restore"): Refusal | null;
   /** Publishes a record in this hub's origin log. */

@@ -106,7 +106,7 @@ export class OrphanedStateKeeper {
 
   #keepDeleted(key: EventualKey, ctx: Context): void {
     const { pastDeletions } = this.#options;
-    if (key.isDead) rememberDeletion(pastDeletions, key, ctx);
+    if (key.isDead) rememberDeletion(this.#options, key, ctx);
     for (const source of [...key.sources]) {
       const tombstone = tombstoneFor(pastDeletions, key.key, source);
       if (tombstone) this.rescue(key, source.recordKey, tombstone, ctx);

@@ -1,27 +1,33 @@
-/** Recognises contributions that an earlier copy of a disk brings back after their key was deleted (FENCE-4). */
+/** Recognises contributions that stale storage brings back after their key was deleted (FENCE-4, REG-109). */
 import type { Context } from "../../../base/machine/outbox.ts";
 import type { PastDeletions } from "../../../base/machine/tombstones.ts";
 import { MAX_CONTRIBUTION_BYTES } from "../../../base/wire/state-records.ts";
+import { hubOf } from "../clocks/dot.ts";
 import { EMPTY, isDead, type KeyState, stateOf } from "../types/key-state.ts";
 import { fromContribution, sizeOf, toContribution } from "./contribution.ts";
 import type { EventualKey, Source } from "./eventual-key.ts";
+import type { EventualOptions } from "./options.ts";
 
-type Past = PastDeletions | null | undefined;
-
-export function rememberDeletion(past: Past, { key, state }: EventualKey, ctx: Context): void {
-  if (!past) return;
+export function rememberDeletion(
+  { pastDeletions: past, confirmer }: Pick<EventualOptions, "pastDeletions" | "confirmer">,
+  { key, state }: EventualKey,
+  ctx: Context,
+): void {
+  // Each contribution advances its writer's entry, so the vector names every hub that has written the key.
+  const { left } = confirmer.awaited();
+  const stale = state.context.vector().some(([actor]) => left.includes(hubOf(actor))) ? "left-hub" : "disk-copy";
+  if (!past.guardsAgainst(stale)) return;
   const before = past.of(key);
   const { context } = before ? fromContribution(before) : EMPTY;
-  if (context.covers(state.context)) return;
   const deletion = [context.join(state.context), state.context]
     .map((seen) => toContribution(stateOf(seen, [])))
     .find((each) => (sizeOf(each) ?? Number.POSITIVE_INFINITY) <= MAX_CONTRIBUTION_BYTES);
-  if (deletion) past.store(key, deletion, ctx);
+  if (deletion) past.store(key, deletion, stale, ctx);
 }
 
 /** Returns the tombstone of a contribution all of whose writes were deleted, and otherwise null. */
-export function tombstoneFor(past: Past, key: string, { contribution }: Source): KeyState | null {
-  const deletion = past?.of(key);
+export function tombstoneFor(past: PastDeletions, key: string, { contribution }: Source): KeyState | null {
+  const deletion = past.of(key);
   if (!deletion) return null;
   const state = fromContribution(contribution);
   if (isDead(state) || !fromContribution(deletion).context.covers(state.context)) return null;

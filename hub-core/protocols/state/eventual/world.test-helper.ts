@@ -13,6 +13,7 @@ import { recordKeys, rumor as rumorCodec } from "../../../base/wire/catalog.ts";
 import { decode, encode } from "../../../base/wire/codec.ts";
 import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
 import { Confirmations } from "../../../catalog/registry/records/confirmations.ts";
+import { StoredDeletions } from "../../../catalog/registry/records/stored-deletions.ts";
 import type { Conflict, EventualOp, EventualValue, StateRequest } from "../requests.ts";
 import { EventualState } from "./eventual-state.ts";
 import type { EventualOptions } from "./options.ts";
@@ -214,6 +215,7 @@ export class StateWorld {
       config,
       metrics,
       confirmer: confirmations,
+      pastDeletions: new StoredDeletions({ self: id, isNode: false, metrics }, new Map()),
       catalog: this.#catalog(),
       refusal: () => null,
       publish: (key, body, priority, expiresAt, { now }) => this.#publish(id, { key, body, priority, expiresAt }, now),
