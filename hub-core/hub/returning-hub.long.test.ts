@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { DELETION_PREFIX } from "../catalog/registry/records/own-log.ts";
+import { DELETION_PREFIX } from "../catalog/registry/records/stored-records.ts";
 import type { EventualOp } from "../protocols/state/index.ts";
 import { HubWorld, storedAfter, TWO_REGIONS } from "./hub-world.test-helper.ts";
 

@@ -1,7 +1,7 @@
 /**
  * Keeps an edge from denying a cluster that it has just registered (REG-174). Gossip can be slower than a client's next
  * request, which may meet another isolate and another hub. The hub that took the registration either owns the cluster,
- * or remembers where it has sent it.
+ * or remembers where it has sent it. If all hubs of the edge were silent, only another region knows the registration.
  */
 import { type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { ClusterId, DurationMs, HubId } from "../../../hub-core/base/types.ts";
@@ -14,6 +14,8 @@ import type { Round } from "./round.ts";
 import { answeredBy, followed, redirectOf, sendTo } from "./send.ts";
 
 const ELSEWHERE_MS: DurationMs = 3_000;
+/** These come by the thousand, and a false 404 loses nothing. Other regions are asked only if a hub points there. */
+const FREQUENT: ReadonlySet<string> = new Set(["cluster-get", "cluster-heartbeat", "cluster-check"]);
 
 /** Returns the round's reply, unless that denies a cluster which another hub of this edge knows, or may know. */
 export function checkDenial({ c, question, options, final }: Round, reply: Reply): Reply | Promise<Reply> {
@@ -40,10 +42,13 @@ export function checkDenial({ c, question, options, final }: Round, reply: Reply
     const known = await askOwner(here);
     if (known) return known;
     const targets = [reply, ...here.map((other) => other.reply)].flatMap((each) => targetIn(each) ?? []);
-    const elsewhere = targets.length > 0 ? await askOtherRegions(c, clusterId, denier, targets) : [];
+    const staysHere = targets.length === 0 && FREQUENT.has(question.kind);
+    const elsewhere = staysHere ? [] : await askOtherRegions(c, clusterId, denier, targets);
     const knownElsewhere = await askOwner(elsewhere);
     if (knownElsewhere) return knownElsewhere;
-    const unheard = [...here, ...elsewhere].filter((other) => ["silent", "busy"].includes(outcomeOf(other.reply)));
+    // A region's hubs can be alive while this edge never reaches that region's edge, so only a redirect justifies a wait.
+    const suspected = targets.length > 0 ? [...here, ...elsewhere] : here;
+    const unheard = suspected.filter((other) => ["silent", "busy"].includes(outcomeOf(other.reply)));
     // A target that counts as failed may only be slow. Hubs remember a redirect for so short a time that waiting is safe.
     const awaited =
       unheard.find(({ hubId }) => targets.includes(hubId)) ??

@@ -103,3 +103,18 @@ test("REG-174: a drain finds the region that took a registration whose first tar
   world.says = (hub) => (hub === "regional-eu" ? answered({ hub_id: hub }) : hub === "local-us" ? astray : unknown);
   expect(await answerOf("POST", "/c/drain")).toMatchObject({ status: 200, by: "regional-eu" });
 });
+
+test.each(OF_KNOWN.slice(1))(
+  "REG-174: %s /api/clusters%s finds the region that took a registration while all hubs of this edge were silent",
+  async (method, path, json) => {
+    world.says = (hub) => (hub === "regional-eu" ? answered({ hub_id: hub }) : unknown);
+    expect(await answerOf(method, path, json)).toMatchObject({ code: undefined, by: "regional-eu" });
+    world.says = (hub) => (hub === "regional-eu" ? "silent" : unknown);
+    expect(await answerOf(method, path, json)).toMatchObject({ status: 404 });
+  },
+);
+
+test("REG-174: the heartbeat of an unknown cluster costs no call to another region", async () => {
+  world.says = (hub) => (hub === "regional-eu" ? answered({ hub_id: hub }) : unknown);
+  expect(await answerOf("PUT", "/c/heartbeat", {})).toMatchObject({ status: 404 });
+});
