@@ -3,12 +3,13 @@
  * history, with a clock that is that far behind.
  */
 import { spawnSync } from "node:child_process";
-import { globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { DatabaseSync } from "node:sqlite";
 import { expect, test } from "vitest";
 import { RECORD_KINDS } from "../../hub-core/features.ts";
 import { migrateRecords, type RecordRow } from "../../hub-core/migrations/record-rows.ts";
+import { openReadOnly } from "../../infra/base/runtime/hub-databases.ts";
+import { hubsStoredIn } from "../../infra/base/runtime/stored-hubs.ts";
 import { PREVIOUS_RELEASE } from "../released/previous-release.ts";
 import { checkOut } from "./check-out.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
@@ -146,9 +147,11 @@ async function expectEverything(planet: LocalPlanet, parts: Parts): Promise<void
 /** Stops the planet, and counts the stored rows that are not in today's form. */
 async function stopAndCountOldRows(planet: LocalPlanet): Promise<number> {
   expect((await planet.stop()).code).toBe(0);
+  const hubs = hubsStoredIn(join(planet.stateDir, "regions"));
+  expect(hubs).toHaveLength(3);
   let count = 0;
-  for (const file of globSync(join(planet.stateDir, "regions/*/storage/*/*.sqlite"), { exclude: ["**/metadata.*"] })) {
-    using database = new DatabaseSync(file, { readOnly: true });
+  for (const { file } of hubs) {
+    using database = openReadOnly(file);
     const rows = database.prepare("SELECT * FROM records").all();
     const withBothColumns = rows.map((row) => ({ newest: null, ...row }) as RecordRow);
     count += migrateRecords(withBothColumns, RECORD_KINDS).rewrites.length;
