@@ -51,7 +51,7 @@ const SOCKETS_PER_CONNECTION = 4;
 const LOCATE_AGAIN_MS = 600_000;
 /** Long enough for the restart or the deployment that follows a shutdown. The time is billed, so it has an end. */
 const STAYS_LOADED_MS = 3_600_000;
-/** Agents and edges of older builds send no times. */
+/** The arrival of a call that has no times. */
 const AT_ONCE: Arrival = { delayMs: 0, waits: [] };
 
 export interface HubProcessOptions {

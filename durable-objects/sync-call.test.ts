@@ -24,10 +24,6 @@ test.each([
   expect(await callSync({ fetch }, call)).toEqual(reply);
 });
 
-test("an older hub takes a sync for the frames of an unknown link", async () => {
-  expect(await callSync({ fetch: async () => Response.json({}, { status: 410 }) }, call)).toBeNull();
-});
-
 test.each(["https://hub/peer/sync", "https://hub/sync/peer/a", "https://a.example/peer/a?://hub/sync"])(
   "%s is no sync",
   (url) => expect(isSyncCall(new Request(url))).toBe(false),

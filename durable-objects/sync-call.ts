@@ -26,14 +26,10 @@ interface Head {
 /** Requests from outside never have this path, so only the edge in front of this hub can send it. */
 export const isSyncCall = ({ url }: Request): boolean => /^https?:\/\/hub\/sync$/.test(url);
 
-/** Returns null if the hub runs an older build, which takes a sync only by RPC. */
-export async function callSync(
-  hub: { fetch(request: Request): Promise<Response> },
-  call: SyncCall,
-): Promise<Reply | null> {
+export async function callSync(hub: { fetch(request: Request): Promise<Response> }, call: SyncCall): Promise<Reply> {
   const response = await hub.fetch(new Request(SYNC_URL, { method: "POST", body: JSON.stringify(call) }));
   const bytes = new Uint8Array(await response.arrayBuffer());
-  if (response.status !== 200) return null;
+  if (!response.ok) throw new Error(`the hub answered a sync with ${response.status}`);
   const start = bytes.indexOf(LINE_FEED) + 1;
   const { reply, whole } = JSON.parse(new TextDecoder().decode(bytes.subarray(0, start))) as Head;
   const end = start + (whole ?? 0);

@@ -33,7 +33,7 @@ class End {
   readonly received: number[] = [];
   readonly mayWait: boolean[] = [];
   readonly requests: string[] = [];
-  behaviour: "current" | "older build" | "no upgrades" = "current";
+  behaviour: "current" | "no upgrades" = "current";
   isOver = false;
 
   constructor(dialler: "us" | "them", peer: () => End) {
@@ -62,8 +62,7 @@ class End {
   async #handle(request: Request): Promise<Response> {
     this.requests.push(request.method);
     if (request.method === "POST") {
-      const response = this.link.posted(await request.arrayBuffer(), request.headers) as Response;
-      return this.behaviour === "older build" ? new Response(response.body) : response;
+      return this.link.posted(await request.arrayBuffer(), request.headers) as Response;
     }
     if (this.behaviour !== "current") return new Response(null, { status: 426 });
     this.link.attach(this.socket as unknown as WebSocket);
@@ -125,14 +124,11 @@ test("REST-5: a link with little traffic opens no socket", async () => {
   expect(b.requests).not.toContain("GET");
 });
 
-test.each([
-  ["older build", false],
-  ["no upgrades", true],
-] as const)("REST-5: a busy link goes on with requests to a peer with: %s", async (behaviour, isAsked) => {
-  b.behaviour = behaviour;
+test("REST-5: a busy link goes on with requests to a peer that accepts no upgrades", async () => {
+  b.behaviour = "no upgrades";
   await exchange(50);
   await expectAllDelivered();
-  expect(b.requests.includes("GET")).toBe(isAsked);
+  expect(b.requests).toContain("GET");
 });
 
 test("REST-5: closing a busy link delivers the frames that are still on the socket", async () => {

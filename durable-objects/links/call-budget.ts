@@ -73,10 +73,7 @@ export class CallBudget {
     this.#begin(depth);
   }
 
-  /**
-   * Starts the budget for an incoming request. Older builds send no depth header, so their requests count as maximally
-   * deep.
-   */
+  /** Starts the budget for an incoming request. One without a depth header counts as maximally deep. */
   invokedByFetch(headers: Headers): void {
     const depth = Number(headers.get(DEPTH_HEADER));
     this.#begin(Number.isInteger(depth) && depth > 0 ? depth : MAX_CALL_DEPTH);

@@ -48,8 +48,7 @@ export interface PeerLinksOptions {
 /** State stored with the socket, so that it survives hibernation. */
 interface Attachment {
   readonly peer: HubId;
-  /** Missing on sockets that an older build accepted. */
-  readonly proof?: PeerProof;
+  readonly proof: PeerProof;
   readonly isPaced: boolean;
 }
 
@@ -295,7 +294,7 @@ export class PeerLinks {
     this.#dialled.delete(socket);
   }
 
-  #opened(socket: Transport, peer: HubId, direction: "out" | "in", proof?: PeerProof): void {
+  #opened(socket: Transport, peer: HubId, direction: "out" | "in", proof: PeerProof): void {
     const { link } = this.#sockets.add(socket, peer, direction);
     this.#o.emit({ kind: "link-opened", link, peer, direction, ...(proof && { proof }) });
   }

@@ -89,14 +89,14 @@ export class PeerTokens {
     }
   }
 
-  #checkClaims({ sub, jti, exp, region, tier = null, answers }: JWTPayload): Verified {
+  #checkClaims({ sub, jti, exp, region, tier, answers }: JWTPayload): Verified {
     const { self, named } = this.#options;
     if (!sub || !jti || exp === undefined || typeof region !== "string") return refused("unauthenticated");
     if (sub === self) return refused("wrong_hub");
     if (!isTier(tier)) return refused("unknown_tier");
     const known = named?.(sub);
     if (known && known.region !== region) return refused("wrong_region");
-    if (known && tier !== null && known.tier !== tier) return refused("wrong_tier");
+    if (known && known.tier !== tier) return refused("wrong_tier");
     const acceptableUntil = (exp + CLOCK_TOLERANCE_SECONDS) * 1_000;
     const answeredJti = typeof answers === "string" ? answers : null;
     return { ok: true, claims: { from: sub, to: self, region, tier, jti, acceptableUntil, answers: answeredJti } };
@@ -107,8 +107,8 @@ function refused(reason: PeerRefusal): Verified {
   return { ok: false, reason };
 }
 
-function isTier(claim: unknown): claim is Tier | null {
-  return claim === null || TIERS.some((tier) => tier === claim);
+function isTier(claim: unknown): claim is Tier {
+  return TIERS.some((tier) => tier === claim);
 }
 
 /** Only tokens with a valid signature get a specific refusal reason. */

@@ -17,10 +17,7 @@ import type { Socket } from "./socket-table.ts";
 export const LINK_HEADER = "x-mpreg-link";
 /** Header with the link's random session id, which only its two ends know. */
 export const SESSION_HEADER = "x-mpreg-session";
-/**
- * Response header with which a hub announces that it accepts a `BurstSocket`. We upgrade only after seeing it, because
- * older builds would log the attempt as a failed authentication.
- */
+/** A hub of 0.6.0 asks for a `BurstSocket` only after a response with this header. */
 const BURST_HEADER = "x-mpreg-burst";
 
 /** Maximum frame bytes per request, below the edge's body limit of 256 KiB. A larger frame is sent alone. */
@@ -57,7 +54,6 @@ export class PostedLink implements Socket {
   #closing = false;
   #over = false;
   readonly #isDialler: boolean;
-  #peerOffersBurst = false;
   #burst: BurstSocket | null = null;
   #isUpgrading = false;
   /** Times of the latest requests in both directions. */
@@ -170,7 +166,6 @@ export class PostedLink implements Socket {
       return await withDeadline(POST_TIMEOUT_MS, async (signal) => {
         const init = { method: "POST", headers, body: packBatch(posted.batch), signal, redirect: "manual" } as const;
         const response = await through(new Request(url, init));
-        this.#peerOffersBurst = response.headers.has(BURST_HEADER);
         if (response.ok) return postedBatchOf(await response.arrayBuffer(), response.headers);
         await response.body?.cancel();
         return null;
@@ -186,7 +181,7 @@ export class PostedLink implements Socket {
    * ends do not open a socket each.
    */
   #countRequest(): void {
-    if (!this.#isDialler || !this.#peerOffersBurst || this.#burst || this.#isUpgrading || this.#closing) return;
+    if (!this.#isDialler || this.#burst || this.#isUpgrading || this.#closing) return;
     const now = Date.now();
     this.#requestedAt = [...this.#requestedAt.filter((at) => now - at < BUSY_WINDOW_MS), now];
     if (this.#requestedAt.length < BUSY_REQUESTS) return;

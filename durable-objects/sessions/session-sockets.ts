@@ -38,8 +38,8 @@ export interface Handshake {
   readonly origin: string;
   readonly headers: HeaderMap;
   readonly network: Position;
-  /** The client's address. The sessions that an older build opened lack it. */
-  readonly address?: string | null;
+  /** The client's address. */
+  readonly address: string | null;
   /** Present if the session was opened through the entrypoint `Api`. */
   readonly binding?: Binding | undefined;
   /** The hub named by a `/hubs/{id}` path prefix, if any. */

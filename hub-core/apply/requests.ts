@@ -126,7 +126,7 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
   if (request.kind === "site-hosts") {
     const hosts = Object.fromEntries(all.map((declaration) => [declaration.namespace, hostsOf(declaration)]));
     const hubs = hub.known().map(({ hubId, address, coordinates }) => ({ id: hubId, url: address, coordinates }));
-    return answered({ hosts, origins: [], hubs, synced: catchUp.done(now) });
+    return answered({ hosts, hubs, synced: catchUp.done(now) });
   }
   if (request.kind === "sites-list") {
     const asked = all.filter(({ namespace }) => isListed(namespace, request));

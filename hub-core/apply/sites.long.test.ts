@@ -5,7 +5,7 @@ import { Random } from "../base/random.ts";
 import type { HubId } from "../base/types.ts";
 import { NEWEST_VERSION } from "../base/wire/versions.ts";
 import type { Hub } from "../hub/hub.ts";
-import { EMPTY, HubWorld, TWO_REGIONS, type WorldHub } from "../hub/hub-world.test-helper.ts";
+import { HubWorld, TWO_REGIONS, type WorldHub } from "../hub/hub-world.test-helper.ts";
 import { type Declaration, KEPT_SECRET } from "../services/declaration/declaration.ts";
 import { MAX_VERSIONS } from "../services/store/stored-form.ts";
 import { Applier, answerOf, cluster, declaration, service } from "./sites.test-helper.ts";
@@ -298,51 +298,6 @@ describe("secrets", () => {
     api.apply("g", { ...exported, sites: [] });
     expect(hub("g").features.view.declarations.of("default")?.declaration.services).toEqual(
       withSecret("hunter1").services,
-    );
-  });
-
-  test("SITE-5: keys that an older edge would ignore are refused until it is updated", () => {
-    start(WITH_LOCAL);
-    const ignored = [
-      { host_header: "site" },
-      { ca: "PEM" },
-      { affinity_cookie: { partitioned: true } },
-      { cache: false },
-      { last_resorts: false },
-    ];
-    const codesBeside = (protocolVersion: number) => {
-      world.kill("l-west");
-      world.boot("l-west", EMPTY, protocolVersion, { protocolVersion });
-      world.run(10_000);
-      return [{ passive_health: false }, ...ignored].map((keys) =>
-        codeOf(api.plan("r-west", declaration([service("web", [east], keys)]))),
-      );
-    };
-    expect(codesBeside(10)).toEqual(["ok", ...ignored.map(() => "update_unfinished")]);
-    expect(codesBeside(NEWEST_VERSION)).toEqual(["ok", ...ignored.map(() => "ok")]);
-  });
-
-  test("SITE-5: the newest key in use decides which version every hub needs", () => {
-    start(TWO_NODES);
-    world.kill("r-west");
-    world.boot("r-west", EMPTY, 7, { protocolVersion: 10 });
-    world.run(5_000);
-    const notifications = [{ name: "chat", type: "slack", url: "https://chat.example/hook" }] as const;
-    expect(codeOf(api.plan("g", { ...web(east), notifications }))).toBe("ok");
-    const wanted = { ...declaration([service("web", [east], { cache: false })]), notifications };
-    expect(api.plan("g", wanted)).toMatchObject({
-      problem: { code: "update_unfinished", detail: expect.stringContaining("Services with cache") },
-    });
-  });
-
-  test("SITE-5: nothing is stored while a hub speaks an older protocol", () => {
-    start(TWO_NODES);
-    world.kill("r-west");
-    world.boot("r-west", EMPTY, 7, { protocolVersion: 7 });
-    world.run(5_000);
-    const write = { namespace: "default", version: 1, revision: 0, writes: [] };
-    expect(codeOf(api.ask("g", { kind: "sites-write", action: "apply", idempotencyKey: "k", ...write }))).toBe(
-      "update_unfinished",
     );
   });
 });

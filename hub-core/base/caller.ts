@@ -10,7 +10,7 @@ export interface Caller {
   readonly tokenId: string | null;
   readonly issuedAt: Millis | null;
   readonly expiresAt?: Millis;
-  /** Namespaces whose clusters and keys the caller may access. Edges of older builds omit it. */
+  /** Namespaces whose clusters and keys the caller may access. Absent for an anonymous caller. */
   readonly namespaces?: Namespaces;
   /** The clusters that a caller with the role `agent` may change. */
   readonly clusters?: readonly string[];

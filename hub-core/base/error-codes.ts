@@ -169,8 +169,8 @@ export const ERROR_CODES = {
   client_too_old: {
     status: [409],
     retry: "futile",
-    cause: "The client or agent cannot route a `single_active` service locally.",
-    remedy: "Update the client or agent.",
+    cause: "The client, agent, site Worker or edge is older than 0.6.0.",
+    remedy: "Update through 0.6.0.",
   },
   cluster_answer_invalid: {
     status: [502],

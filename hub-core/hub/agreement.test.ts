@@ -1,11 +1,13 @@
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test } from "vitest";
 import type { Reply } from "../base/problem.ts";
 import type { HubRecord, Rumor } from "../base/wire/catalog.ts";
+import { NEWEST_VERSION } from "../base/wire/versions.ts";
 import { FIRST_MAX_LEASES } from "../protocols/state/strong/limits.ts";
 import { briefly, inside } from "../protocols/state/strong/operations.test-helper.ts";
 import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, type WorldHub } from "./hub-world.test-helper.ts";
 import type { Request } from "./requests/requests.ts";
+import { LOG_ENTRIES_SINCE } from "./requests/version-needed.ts";
 
 const PLANET: readonly WorldHub[] = [
   { id: "g", region: "east", tier: "global", parent: null },
@@ -99,18 +101,10 @@ test("STRONG-8: a lease's keys expire without any request", () => {
   }
 });
 
-test("STRONG-15: a group raises its revision once all its hubs can read that", () => {
-  const advance = { kind: "state-advance", group: "east", revision: 5_000 } as const;
-  world.kill("l-east-2");
-  world.boot("l-east-2", EMPTY, 7, { protocolVersion: 2 });
-  world.run(3_000);
-  expect(ask("r-east", advance)).toMatchObject({
-    problem: { code: "update_unfinished", extra: { hubs: ["l-east-2"] } },
-  });
-  world.kill("l-east-2");
-  world.boot("l-east-2", EMPTY, 8);
-  world.run(8_000);
-  expect(inside(ask("r-east", advance))).toMatchObject({ revision: 5_000 });
+const ADVANCE = { kind: "state-advance", group: "east", revision: 5_000 } as const;
+
+test("STRONG-15: a group raises its revision", () => {
+  expect(inside(ask("r-east", ADVANCE))).toMatchObject({ revision: 5_000 });
 });
 
 /** Makes r-east believe that l-east-2 runs a build of this protocol version. */
@@ -124,54 +118,46 @@ function recordProtocol(protocol: number): void {
   expect(registry.catalog.hub("l-east-2")?.record?.protocol).toBe(protocol);
 }
 
-test("STRONG-16: a group accepts transactions once all its hubs can decode them", () => {
+/** Pretends that the log entry of `ADVANCE` came with this protocol version. */
+function introduceAdvanceIn(version: number): void {
+  LOG_ENTRIES_SINCE[ADVANCE.kind] = version;
+  onTestFinished(() => void delete LOG_ENTRIES_SINCE[ADVANCE.kind]);
+}
+
+test("LINK-17: a new kind of log entry waits until every member can read it, also one that has failed", () => {
+  introduceAdvanceIn(NEWEST_VERSION + 1);
+  world.kill("l-east-2");
+  world.run(30_000);
+  expect(ask("r-east", ADVANCE)).toMatchObject({
+    problem: { code: "update_unfinished", extra: { hubs: expect.arrayContaining(["l-east-1", "l-east-2"]) } },
+  });
+  introduceAdvanceIn(NEWEST_VERSION);
+  expect(inside(ask("r-east", ADVANCE))).toMatchObject({ revision: 5_000 });
+});
+
+test("LINK-17: a link's protocol version takes precedence over a hub's record", () => {
+  introduceAdvanceIn(NEWEST_VERSION);
+  recordProtocol(NEWEST_VERSION - 1);
+  expect(inside(ask("r-east", ADVANCE))).toMatchObject({ revision: 5_000 });
+});
+
+test("STRONG-16: every hub of a group applies a transaction", () => {
   const writes = [{ kind: "put", key: "k", value: "1", lease: null, newHolder: false }] as const;
   const transaction = { kind: "state-transaction", group: "east", conditions: [], writes } as const;
-  const refusal = { problem: { code: "update_unfinished", extra: { hubs: ["l-east-2"] } } };
-  world.kill("l-east-2");
-  world.boot("l-east-2", EMPTY, 7, { protocolVersion: 4 });
-  world.run(3_000);
-  expect(ask("r-east", transaction)).toMatchObject(refusal);
-  world.kill("l-east-2");
-  recordProtocol(4);
-  world.run(30_000);
-  expect(ask("r-east", transaction), "the old hub may return").toMatchObject(refusal);
-  world.boot("l-east-2", EMPTY, 8);
-  world.run(8_000);
   expect(inside(ask("l-east-1", transaction))).toMatchObject({ revision: 1 });
   const read = { kind: "state-get", group: "east", key: "k", consistency: "linearizable" } as const;
   expect(inside(ask("l-east-2", read))).toMatchObject({ value: 1 });
 });
 
-test("STRONG-15: a link's protocol version takes precedence over a relayed hub record", () => {
-  recordProtocol(2);
-  expect(inside(ask("r-east", { kind: "state-advance", group: "east", revision: 5_000 }))).toMatchObject({
-    revision: 5_000,
-  });
-});
-
-test("STRONG-18: a store outgrows its first limits only if it must, and once all hubs can decode that", () => {
+test("STRONG-18: a store outgrows its first limits only if it must", () => {
   const put = (key: string, length: number): Reply | undefined =>
     ask("r-east", { kind: "state-put", group: "east", key, value: "x".repeat(length) }, 100);
   const writes = [{ kind: "delete-prefix", prefix: "large" }] as const;
   const deletion = { kind: "state-transaction", group: "east", conditions: [], writes } as const;
   const grant = { kind: "lease-grant", group: "east", ttlMs: 600_000 } as const;
   const resizedTo = (): unknown => world.hubs.get("l-east-1")?.agreement.of("east")?.state.keyValues.resizedTo;
-  world.kill("l-east-2");
-  world.boot("l-east-2", EMPTY, 7, { protocolVersion: 8 });
-  world.run(3_000);
   for (let i = 0; i < FIRST_MAX_LEASES; i++) ask("r-east", grant, 0);
   world.run(2_000);
-  const replies = [put("small", 65_534), put("large", 65_535), ask("r-east", deletion), ask("r-east", grant)];
-  expect(replies.map(briefly)).toEqual([
-    "201",
-    "409 update_unfinished",
-    "409 update_unfinished",
-    "507 capacity_exhausted",
-  ]);
-  world.kill("l-east-2");
-  world.boot("l-east-2", EMPTY, 8);
-  world.run(8_000);
   expect([put("large", 65_535), ask("r-east", deletion)].map(briefly)).toEqual(["201", "200"]);
   expect(resizedTo()).toBeNull();
   expect(briefly(ask("l-east-1", { ...grant, idempotencyKey: "once" }))).toBe("201");

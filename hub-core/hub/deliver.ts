@@ -184,7 +184,7 @@ function linkUp(
   hub.registry.absences.met(hubId, ctx);
   const group = hub.groupLookup.groupFor(event.hub, event.standsIn ?? undefined);
   group?.membership.linkOpened(event, ctx);
-  group?.gossip.peerUp({ hubId, region, rttMs: null, protocol: ctx.versionOf(hubId) }, ctx);
+  group?.gossip.peerUp({ hubId, region, rttMs: null }, ctx);
   if (!group) return;
   hub.groupLookup.linked(hubId, group);
   hub.tests.peerUp(hubId);

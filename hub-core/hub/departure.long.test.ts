@@ -249,20 +249,6 @@ test.each([
   expect(leaveInOrder(leaving)).toMatchObject([LEFT]);
 });
 
-test("RAFT-76: beside an older build, a hub leaves a group of three, but not a group of two", () => {
-  for (const id of ["r-east", "r-west"]) {
-    const stored = storedAfter(world.trace.filter((entry) => entry.hub === id).flatMap((entry) => entry.effects));
-    world.kill(id);
-    world.boot(id, stored, 70, { protocolVersion: 6 });
-  }
-  world.run(15_000);
-  expect(leaveInOrder("l-east-1", "l-west-1")).toMatchObject([
-    LEFT,
-    { problem: { detail: expect.stringContaining("First update r-west") } },
-  ]);
-  expect(acceptsWrites("l-east-2", "east")).toBe(true);
-});
-
 test("HUB-11: a hub that has left still lists the other hubs for its edge", () => {
   leave("l-east-1");
   world.run(5_000);

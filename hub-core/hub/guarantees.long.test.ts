@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import { answerOf, cluster, declaration, service } from "../apply/sites.test-helper.ts";
 import { NEWEST_VERSION } from "../base/wire/versions.ts";
 import { revisionAfterRestore } from "../protocols/consensus/index.ts";
-import type { Hub } from "./hub.ts";
 import { Servers, THREE_SERVERS } from "./servers.test-helper.ts";
 
 const WATCH = { kind: "state-watch", group: "global", prefix: "", since: 0, waitMs: 1_000, confirm: "wait" } as const;
@@ -49,21 +48,6 @@ test("FENCE-1: a later restore of the same backup begins higher, and a wrong clo
     expect(revisionAfterRestore(saved, now + 1_000) - revisionAfterRestore(saved, now)).toBe(50_000);
     expect(revisionAfterRestore(saved, 0)).toBeGreaterThan(saved);
   }
-});
-
-test("FENCE-1: an election skips no revision until the last hub of 0.2.0 is updated", () => {
-  const servers = new Servers(THREE_SERVERS).start("a", "b", "c");
-  const restartAs = (softwareVersion: string): void => {
-    const { config } = servers.world.hubs.get("c") as Hub;
-    servers.world.restart("c", { config, softwareVersion });
-    servers.world.run(10_000);
-  };
-  restartAs("0.2.0");
-  const before = tokenAt(servers, "b", "before");
-  servers.cutOff("a").cutOff();
-  expect(tokenAt(servers, "b", "during")).toBe(before + 1);
-  restartAs("0.3.0");
-  expect(tokenAt(servers, "b", "after")).toBeGreaterThan(1e12);
 });
 
 test("FENCE-2: a follower's copy gets no stored reply of the run that it has forgotten", () => {

@@ -23,8 +23,6 @@ export type HostsByNamespace = Readonly<Record<string, readonly string[]>>;
 
 export interface SiteHosts {
   readonly hosts: HostsByNamespace;
-  /** The supervisor of version 0.1.0 expects a list here. */
-  readonly origins: readonly never[];
   /** The other hubs that the answering hub knows. */
   readonly hubs: readonly SiteRegion[];
   /** False while the hub may still lack something. */

@@ -298,7 +298,7 @@ test("REG-143: a check's header values are in a backup and come back from it, bu
 
   const paths = ["/api/clusters?withSecrets=true", "/api/services/db", "/v1/health/service/db", "/admin/audit"];
   const answers = await Promise.all(paths.map((path) => send(edge, "GET", path)));
-  const slice = await write(edge, "POST", "/api/catalog/slice", { protocol_version: 8, services: ["db"] });
+  const slice = await write(edge, "POST", "/api/catalog/slice", { protocol_version: 17, services: ["db"] });
   const items = (slice.sections as { items: string }[]).map(({ items }) => atob(items)).join();
   expect(items).toContain("db.example");
   const wrong = { health_check: { ...check, headers: { authorization: "Bearer hush\n" } } };

@@ -131,6 +131,7 @@ async function inSession(path: string): Promise<RouteQuestion[]> {
     headers: { authorization: `Bearer ${TOKEN}` },
     network: { latitude: 39, longitude: -77, source: "region" },
     addressed: null,
+    address: null,
     openedAt: 0,
   });
   const routed = await routedDuring(() =>

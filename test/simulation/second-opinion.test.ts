@@ -8,14 +8,11 @@ import { World } from "./world.ts";
 
 const INTERVAL_MS = 5_000;
 
-function scenario(profile: Profile, protocolOfOthers?: number) {
+function scenario(profile: Profile) {
   const world = new World({ seed: 1, topology: federation(5, profile, 2), kind: realHubs });
   const owner = world.hubs.find(({ identity }) => identity.tier === "local") as SimHub;
   const { region, coordinates } = owner.identity;
-  for (const hub of world.hubs) {
-    if (protocolOfOthers && hub.identity.region !== region) hub.protocolVersion = protocolOfOthers;
-    world.start(hub);
-  }
+  for (const hub of world.hubs) world.start(hub);
   world.run(10_000);
   let isFailing = (_: SimHub): boolean => false;
   const passed = { kind: "answered", status: 200, latencyMs: 100 } as const;
@@ -52,8 +49,3 @@ test.each<Profile>(["responsive", "economy"])(
     expect(statesWhile(() => true, 1_000)).toEqual(["warning", "critical"]);
   },
 );
-
-test("REG-141: next to hubs of the previous version, the owner decides within the second", () => {
-  const { owner, statesWhile } = scenario("responsive", 7);
-  expect(statesWhile((hub) => hub === owner, 1_100)).toEqual(["passing", "critical"]);
-});

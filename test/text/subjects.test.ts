@@ -11,7 +11,12 @@ const CALLER = { subject: "", role: "operator", tokenId: null, issuedAt: 5, requ
 
 function revokes(typed: string, name: string, prefix = REVOKED_SUBJECTS): boolean {
   const key = keySchema.parse(prefix + revokeSchema.parse({ subject: typed }).subject);
-  return Revocations.from({ digest: 0, keys: [key] }).refusal({ ...CALLER, subject: name, tokenId: name }, 0) !== null;
+  return (
+    Revocations.from({ digest: 0, keys: [key], times: [[Infinity, Infinity]] }).refusal(
+      { ...CALLER, subject: name, tokenId: name },
+      0,
+    ) !== null
+  );
 }
 
 test("DECIDE-10: a token can be revoked by any subject or id that it has, which revokes no other", async () => {

@@ -22,7 +22,7 @@ interface GroupStatus {
 
 export const STATUS_ENDPOINTS: Endpoints<Handler> = {
   "GET catalog/datacenters": async (call) => {
-    const { hubs: known, removed_regions: removed = [] } = await call.api.run(getRegistryStatus);
+    const { hubs: known, removed_regions: removed } = await call.api.run(getRegistryStatus);
     const configured = call.api.missingHubs ? call.c.env.deployment.federation.hubs : [];
     const all = [...known, ...configured].filter(({ region }) => !removed.includes(region));
     const hubs = nearestFirst(all, homeOf(call), ({ coordinates }) => coordinates);

@@ -22,7 +22,6 @@ export interface Peer {
 
 /** Returns the id of the log that a hub holds: 0 if it has none, and null if that is unknown. */
 export function lineageIn(record: HubRecord | null | undefined, group: GroupId): number | null {
-  // A record relayed by an older hub has lost its replica id and log ids.
   return !record?.replica ? null : (record.logs.find((log) => log.group === group)?.lineage ?? 0);
 }
 

@@ -14,7 +14,7 @@ export function comparedName(name: string): string {
   return fitsKey(plain) ? plain : `${cutToBytes(plain, KEPT_BYTES)}…${hash32(plain).toString(16)}`;
 }
 
-/** The name in the key of a revocation. It is exact where possible, because older hubs compare it exactly. */
+/** The name in the key of a revocation. It is exact where possible, so that an admin finds it as it was written. */
 export function storedName(name: string): string {
   return fitsKey(name) ? name : comparedName(name);
 }

@@ -1,7 +1,7 @@
 /** How far back an answer of the audit log reaches, and its description for the command line and the console. */
 import type { HubId } from "../types.ts";
 
-export const GAP_REASONS = ["expired", "full", "not_archived", "outdated", "unreachable"] as const;
+export const GAP_REASONS = ["expired", "full", "not_archived", "unreachable"] as const;
 
 /** Administrative changes of one hub that a page may lack. */
 export interface AuditGap {
@@ -23,14 +23,12 @@ const CAUSES: Readonly<Record<AuditGap["reason"], string>> = {
   expired: "they are older than monitoring.audit_retention",
   full: "the archive was full",
   not_archived: "the hub ran an older build or lost its storage",
-  outdated: "the hub runs an older build",
   unreachable: "the hub is down or cannot be reached",
 };
 const MAX_NAMED = 5;
 
-/** Returns one sentence for the whole answer, and one for each kind of gap. Older edges report no reach. */
-export function describeReach(reach: AuditReach | undefined, withOrdinary: boolean): string[] {
-  if (!reach) return ["This edge runs an older build, which lists only the latest 128 entries of each hub."];
+/** Returns one sentence for the whole answer, and one for each kind of gap. */
+export function describeReach(reach: AuditReach, withOrdinary: boolean): string[] {
   const ordinary = withOrdinary ? `, and ordinary writes since ${reach.ordinary_since}` : "";
   const kinds = new Map<string, AuditGap[]>();
   for (const gap of reach.gaps) {

@@ -85,7 +85,7 @@ const CONSENSUS = {
   stands_in: info("This hub became acting coordinator in place of its parent"),
   stands_in_no_more: info("This hub is no longer acting coordinator"),
   became_full: info(
-    "This local hub now fetches the clusters of other regions too. `reason` is `replacement`, `coordinator` or `older_hub`",
+    "This local hub now fetches the clusters of other regions too. `reason` is `replacement` or `coordinator`",
   ),
   became_lean: info("This local hub has dropped the clusters of other regions"),
 } as const;

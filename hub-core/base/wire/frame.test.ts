@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { DecodeError } from "./codec.ts";
 import { decodeFrame, encodeFrames } from "./frame.ts";
 import type { Message } from "./messages.ts";
-import { NEWEST_VERSION, negotiate, OLDEST_VERSION } from "./versions.ts";
+import { HELLO_VERSION, NEWEST_VERSION, negotiate, OLDEST_VERSION } from "./versions.ts";
 
 const MAX = 1_024;
 const options = { version: NEWEST_VERSION, maxBytes: MAX, compression: true };
@@ -34,12 +34,16 @@ const anyMessage = fc.oneof(
 
 test("WIRE-5: messages keep their order across frames, and no frame is over the limit", async () => {
   await fc.assert(
-    fc.property(fc.array(anyMessage, { maxLength: 200 }), fc.constantFrom(1, 2), (messages, version) => {
-      const { frames, oversized } = encodeFrames(messages, { ...options, version });
-      expect(oversized).toEqual([]);
-      expect(frames.every((frame) => frame.length <= MAX)).toBe(true);
-      expect(frames.flatMap(messagesOf)).toEqual(messages);
-    }),
+    fc.property(
+      fc.array(anyMessage, { maxLength: 200 }),
+      fc.constantFrom(HELLO_VERSION, NEWEST_VERSION),
+      (messages, version) => {
+        const { frames, oversized } = encodeFrames(messages, { ...options, version });
+        expect(oversized).toEqual([]);
+        expect(frames.every((frame) => frame.length <= MAX)).toBe(true);
+        expect(frames.flatMap(messagesOf)).toEqual(messages);
+      },
+    ),
   );
 });
 
@@ -74,12 +78,12 @@ test("WIRE-6: a version that we do not know, or another magic, is refused", () =
   expect(decodeFrame(new Uint8Array(MAX + 1), MAX)).toBeInstanceOf(DecodeError);
 });
 
-test("WIRE-7: a frame is compressed only if both ends support it and it saves enough", () => {
+test("WIRE-7: a frame is compressed only after the handshake, and if that saves enough", () => {
   const chatty = Array.from({ length: 600 }, (_, i) => hello(`hub-${i}`));
   const size = (version: number, compression: boolean): number =>
     encodeFrames(chatty, { version, compression, maxBytes: 65_536 }).frames.reduce((sum, f) => sum + f.length, 0);
-  expect(size(2, true)).toBeLessThan(size(2, false) / 2);
-  expect(size(1, true)).toBe(size(1, false));
+  expect(size(NEWEST_VERSION, true)).toBeLessThan(size(NEWEST_VERSION, false) / 2);
+  expect(size(HELLO_VERSION, true)).toBe(size(HELLO_VERSION, false));
   expect(encodeFrames([goodbye], options).frames[0]?.[2]).toBe(0);
 });
 

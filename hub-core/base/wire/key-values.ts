@@ -126,8 +126,8 @@ export interface KeyDeleted extends GroupRevision {
 
 export interface KeyList extends GroupRevision {
   readonly keys: readonly KeyAnswer[];
-  /** No key under the prefix was deleted after this revision. Hubs of earlier builds do not report it. */
-  readonly last_deletion?: number;
+  /** No key under the prefix was deleted after this revision. */
+  readonly last_deletion: number;
   readonly next_cursor: string | null;
 }
 
@@ -164,7 +164,7 @@ export interface ChangesAnswer {
   readonly changes: readonly ChangeAnswer[];
   /** The revision up to which this page is complete. Pass it as the next `since`. */
   readonly revision: number;
-  /** The fingerprint of the revocations against which the hub checked the caller. Older builds omit it. */
+  /** The fingerprint of the revocations against which the hub checked the caller. The hub adds it to the store's answer. */
   readonly revocations?: number;
   /** Whether a quorum has recently confirmed the hub's replica. Only a poll with `confirm` gets this and `more`. */
   readonly confirmed?: boolean;

@@ -21,8 +21,7 @@ export const hubIdentity = identity;
 
 export const linkMessages = {
   /**
-   * The handshake that both ends send first. It is encoded in the oldest protocol version, so that any peer can read
-   * it.
+   * The handshake that both ends send first. It is encoded in `HELLO_VERSION`, so that any peer can read it.
    */
   hello: variant(1, {
     oldestVersion: uint,

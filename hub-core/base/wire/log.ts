@@ -26,7 +26,7 @@ export const GLOBAL_GROUP: GroupId = "global";
 export const KEY_BYTES = 512;
 /** Maximum size of a value, measured as the UTF-8 output of `JSON.stringify`. It holds 512 KiB as base64. */
 export const VALUE_BYTES = 704 * 1_024;
-/** Maximum size of a proposal's value, and of any value before protocol version 9. */
+/** Maximum size of a proposal's value. */
 export const SMALL_VALUE_BYTES = 65_536;
 export const MAX_VOTERS = 7;
 /** Maximum number of learners. It covers the largest group, plus replicas that are being replaced. */
@@ -65,9 +65,9 @@ const transactionCondition = union({
   fence: variant(2, { key: text(KEY_BYTES), token: uint }),
   /** No key under the prefix was written or deleted after this revision. */
   unchanged: variant(3, { prefix: text(KEY_BYTES), since: uint }),
-  /** The key is absent, or has neither a lease nor a session of Consul's API. It needs protocol version 9. */
+  /** The key is absent, or has neither a lease nor a session of Consul's API. */
   unlocked: variant(4, { key: text(KEY_BYTES) }),
-  /** The writes fit into the room that only hubs may use, whatever the limits are. It needs protocol version 11. */
+  /** The writes fit into the room that only hubs may use, whatever the limits are. */
   "own-room": variant(5, {}),
 });
 export type TransactionCondition = Decoded<typeof transactionCondition>;
@@ -76,7 +76,7 @@ const transactionWrite = union({
   /** `newHolder` gives the key a new fencing token even if its lease stays the same. */
   put: variant(1, { key: text(KEY_BYTES), value: text(VALUE_BYTES), lease: nullable(id), newHolder: bool }),
   delete: variant(2, { key: text(KEY_BYTES) }),
-  /** Leaves out the keys that MPREG keeps for itself. It needs protocol version 9. */
+  /** Leaves out the keys that MPREG keeps for itself. */
   "delete-prefix": variant(3, { prefix: text(KEY_BYTES) }),
 });
 export type TransactionWrite = Decoded<typeof transactionWrite>;
@@ -86,7 +86,7 @@ export const VOTES = ["yes", "no"] as const;
 export type Vote = (typeof VOTES)[number];
 
 /**
- * Operations on a group's state. Unless noted otherwise they exist since protocol version 2, the first with consensus.
+ * Operations on a group's state.
  */
 export const operation = union({
   put: variant(1, {
@@ -102,14 +102,14 @@ export const operation = union({
   "lease-grant": variant(3, { lease: id, ttlMs: uint }),
   "lease-renew": variant(4, { lease: id }),
   "lease-revoke": variant(5, { lease: id }),
-  /** Raises the revision to at least this value. It needs protocol version 3, because older hubs cannot decode it. */
+  /** Raises the revision to at least this value. */
   advance: variant(7, { revision: uint }),
-  /** Applies all writes in one revision if all conditions hold. Hubs below protocol version 5 cannot decode it. */
+  /** Applies all writes in one revision if all conditions hold. */
   transaction: variant(8, {
     conditions: list(transactionCondition, MAX_TRANSACTION_CONDITIONS),
     writes: list(transactionWrite, MAX_TRANSACTION_WRITES),
   }),
-  /** Sets the limit on the size of all keys, and raises the other limits of the store. It needs protocol version 9. */
+  /** Sets the limit on the size of all keys, and raises the other limits of the store. */
   resize: variant(9, { maxBytes: uint }),
   /** Only advances the log's time, which expires overdue leases and proposals. */
   lapse: variant(6, {}),

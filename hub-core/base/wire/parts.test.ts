@@ -5,8 +5,8 @@ import { decodeFrame, encodeFrames } from "./frame.ts";
 import { PART_BYTES } from "./link-messages.ts";
 import { type Message, type MessageOf, message } from "./messages.ts";
 import { type DropReason, MAX_PARTED_BYTES, PartAssembly, partsOf } from "./parts.ts";
+import { NEWEST_VERSION as VERSION } from "./versions.ts";
 
-const VERSION = 2;
 /** Size of a `group-relay` message with short ids, without its payload. */
 const RELAY_BYTES = encode(message, relay(0, 1), VERSION).length;
 
@@ -81,8 +81,7 @@ describe("WIRE-10: a message that exceeds the frame size is split into parts", (
     }
   });
 
-  test("WIRE-10: link messages, messages over 1 MiB and messages to version 1 are reported instead of split", () => {
-    const large = relay(65_536, 1);
+  test("WIRE-10: link messages and messages over 1 MiB are reported instead of split", () => {
     const longer = relay(MAX_PARTED_BYTES - RELAY_BYTES - 1, 1);
     const hub = {
       hubId: "a",
@@ -95,13 +94,12 @@ describe("WIRE-10: a message that exceeds the frame size is split into parts", (
       ...{ kind: "hello", oldestVersion: 1, newestVersion: 2, incarnation: 1, instance: 1 },
       hub: { ...hub, address: "u".repeat(2_000) },
     };
-    for (const [each, version, maxBytes] of [
-      [large, 1, 65_536],
-      [longer, 2, 65_536],
-      [hello, 2, 1_024],
+    for (const [each, maxBytes] of [
+      [longer, 65_536],
+      [hello, 1_024],
     ] as const) {
       const { frames, parted, oversized } = encodeFrames([goodbye, each, goodbye], {
-        version,
+        version: VERSION,
         maxBytes,
         compression: false,
       });

@@ -6,6 +6,6 @@ export interface Progress {
   readonly is_current: boolean;
   /** The hub's replica of the global keys. Null for a local hub. A federation that is set up again has another id. */
   readonly log: { readonly id: number; readonly revision: number } | null;
-  /** The hub's clock. Hubs of 0.5.0 omit it. */
+  /** The hub's clock. A copy that 0.5.0 has stored lacks it. */
   readonly at?: Millis | undefined;
 }

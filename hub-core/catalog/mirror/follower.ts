@@ -64,7 +64,7 @@ export class Follower {
       this.#mirror = mirror;
       return true;
     }
-    // A small snapshot comes in one piece, and so does any snapshot from an older build.
+    // A small snapshot comes in one piece.
     if (!part) {
       this.#mirror = new Mirror(answer, new BorrowedClusters(this.#lender));
       return true;

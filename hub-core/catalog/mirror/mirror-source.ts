@@ -27,7 +27,7 @@ export interface MirrorRequest {
   readonly part?: SnapshotPart;
   /** Asks for `metadata.consul` too. Replays do not need it. */
   readonly withConsul?: boolean;
-  /** The hub ignores this and sends everything if its catalog is small, the services are large, or its build is older. */
+  /** The hub ignores this and sends everything if its catalog is small, or the services are large. */
   readonly only?: PartialRequest;
 }
 
@@ -40,7 +40,7 @@ interface PartialRequest {
   readonly added: readonly string[];
   /**
    * A number for each service. With it, a snapshot leaves out the services that do not fit. The lowest rank gets room
-   * first, and within a rank the smallest service. Hubs of 0.5.0 ignore it.
+   * first, and within a rank the smallest service.
    */
   readonly ranks?: readonly number[];
 }
@@ -70,15 +70,15 @@ export interface MirrorAnswer {
   /** A snapshot of the catalog, or null if `changes` suffices. `changes` is applied after the snapshot. */
   readonly whole: Uint8Array<ArrayBuffer> | null;
   readonly changes: Uint8Array<ArrayBuffer>;
-  /** Confirms `withConsul`, which hubs of older builds ignore. */
+  /** True if the clusters have `metadata.consul`. */
   readonly with_consul?: boolean;
   /**
    * Set if `whole` is only one part of the snapshot. The edge requests the remaining parts, then the changes since the
    * first.
    */
   readonly part?: SnapshotPart & { readonly isLast: boolean };
-  /** Set if the answer covers only these services. Edges of version 0.3.0 expect `sums`, which is empty. */
-  readonly only?: { readonly services: readonly string[]; readonly sums: readonly never[] };
+  /** Set if the answer covers only these services. */
+  readonly only?: { readonly services: readonly string[] };
 }
 
 /** Changes as the catalog's own objects. A cluster without a view was removed. */
@@ -199,7 +199,7 @@ export class MirrorSource {
     const clusters = this.#clustersFor(services, form);
     if (!clusters) return null;
     const whole = encodeItems([...Array.from(this.#held.values(), ({ item }) => item), ...clusters], form.protocol);
-    return { whole, changes: new Uint8Array(), only: { services, sums: [] } };
+    return { whole, changes: new Uint8Array(), only: { services } };
   }
 
   #fitting(services: readonly string[], ranks: readonly number[], form: Form): string[] {
@@ -228,7 +228,7 @@ export class MirrorSource {
     const fresh = changed && this.#clustersFor(added, form);
     if (!changed || !fresh) return null;
     const changes = encodeItems([...changed, ...fresh], form.protocol);
-    return { whole: null, changes, only: { services, sums: [] } };
+    return { whole: null, changes, only: { services } };
   }
 
   /** Returns the clusters of `services`, or null if they are too many. */

@@ -210,7 +210,7 @@ test("ROUTE-51: a partial mirror gives exactly the hub's answer, while other ser
   expect([mirror.covers("s3"), mirror.covers("s4"), mirror.cluster("idle0")]).toEqual([true, false, undefined]);
 });
 
-test("ROUTE-52: an edge gets only its services, unless the catalog is small or the hub is of an older build", () => {
+test("ROUTE-52: an edge gets only its services, unless the catalog is small or the hub sends everything", () => {
   const follower = new Follower();
   const source = new MirrorSource("global", largeCatalog(1_100, 110));
   expect(follower.hear(source.since(follower.requestFor(["service-7"])))).toBe(true);

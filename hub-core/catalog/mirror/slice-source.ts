@@ -211,7 +211,7 @@ function cutMeasurements(catalog: CatalogView, services: readonly string[], name
     const index = counts.get(record.to) ?? 0;
     counts.set(record.to, index + 1);
     const source = catalog.cluster(record.from);
-    // An older hub's report may start at a cluster of another namespace, whose id the caller must not see.
+    // A report may start at a cluster of another namespace, whose id the caller must not see.
     const from = source && !covers(namespaces, source.record.namespace) ? `#${index}` : record.from;
     return wanted.get(record.to) ? latencyItem(origin, { ...record, from }) : [];
   });

@@ -11,7 +11,7 @@ interface SentSection {
   readonly items?: string | undefined;
 }
 
-/** The caller's description of its copy. An older edge reads only `digests`. */
+/** The caller's description of its copy. */
 export interface Holding {
   readonly digests: readonly string[];
   /** The `digestOf` all its items, and their table in base64. */

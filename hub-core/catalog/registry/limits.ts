@@ -10,7 +10,7 @@ export const MAX_ORIGINS = MAX_HUBS;
 export const CATALOG_BYTES = 32 * 1_048_576;
 /** The space that the sides of a partition divide among themselves. */
 export const PARTITIONED_CATALOG_BYTES = 56 * 1_048_576;
-/** The space of hubs before protocol version 15. No side of a partition gets less. */
+/** No side of a partition gets less space. */
 export const LEAST_CATALOG_BYTES = 16 * 1_048_576;
 /** A smaller definition counts as this much, which bounds the number of clusters too. */
 export const LEAST_CLUSTER_BYTES = 384;

@@ -11,7 +11,7 @@ import { type ClusterRecord, packedCluster } from "../../base/wire/catalog.ts";
 import type { RuleName } from "./admission.ts";
 import type { Candidate } from "./candidate-table.ts";
 
-/** A required label accepts only the clusters that declare it, in any letter case. Older builds omit the newer labels. */
+/** A required label accepts only the clusters that declare it, in any letter case. */
 export interface Filters extends Partial<ByLabel<string | null>> {
   /** A semver range. Null accepts any service, including one without a version. */
   readonly version: string | null;

@@ -41,13 +41,13 @@ export interface RouteQuestion extends Filters {
   readonly active?: ClusterId | null;
   /** Makes these clusters eligible too. Only a visit asks for them. */
   readonly lastResorts?: LastResorts | undefined;
-  /** If no cluster is eligible, the answer names the `checked` last resorts. Hubs of older builds ignore it. */
+  /** If no cluster is eligible, the answer names the `checked` last resorts. */
   readonly orLastResorts?: boolean;
   /** Requests with the same key go to the same cluster while it remains among the best. */
   readonly sticky: string | null;
-  /** Replaces the decision's id as the hash key for spreading. Unlike `sticky`, it changes no share. Older hubs ignore it. */
+  /** Replaces the decision's id as the hash key for spreading. Unlike `sticky`, it changes no share. */
   readonly spread?: string;
-  /** The client's hash bucket, which selects its version in a traffic split. Edges of older builds omit it. */
+  /** The client's hash bucket, which selects its version in a traffic split. */
   readonly part?: number | null;
   /** The part of the service's traffic split that the client is assigned to. The answering hub or edge fills it in. */
   readonly side?: Side | null;
@@ -89,7 +89,6 @@ export interface Focus {
 export type RoutingRequest =
   | { readonly kind: "route"; readonly question: RouteQuestion }
   | { readonly kind: "paths"; readonly from: HubId; readonly to: HubId; readonly k: number }
-  /** A hub of an older build ignores `overview`, and sends everything. */
   | { readonly kind: "topology"; readonly overview?: Focus; readonly within?: Namespaces }
   | {
       readonly kind: "latency-report";

@@ -116,19 +116,6 @@ test("LEAN-2: anti-entropy finds nothing to compare after a change of details in
   expect(kinds).not.toContain("gossip-range");
 });
 
-test("LEAN-2: a links record in the outline of version 0.3.0 leaves no gap at a lean hub", () => {
-  const { world, hub } = planet();
-  const store = hub("w3").registry.storeFor(null);
-  const seq = store.completeTo("east") + 5;
-  const body = { kind: "links", links: [], updatedAt: world.now, areBounds: false } as const;
-  const rumor = { origin: "east", seq, key: recordKeys.links, priority: "bulk", expiresAt: null, body } as const;
-  const rumors = [{ rumor, hops: 2, gap: 5, isOutline: true }];
-  world.act("w3", ({ groups }, ctx) =>
-    groups[0]?.gossip.receive("w1", { kind: "gossip-push", number: 1, ack: { upTo: 0, mask: 0 }, rumors }, ctx),
-  );
-  expect([store.completeTo("east"), store.newest("east", recordKeys.links)]).toEqual([seq, undefined]);
-});
-
 test("LEAN-12: the records of another region's hub wait for a lean hub only, and its failure does not wait", () => {
   const { world, hub } = planet();
   const seenAt = (id: string) => hub(id).registry.catalog.hub("east");
@@ -514,46 +501,29 @@ test("LEAN-9: a lean hub does not count traffic that another region has spilled 
   expect(demandAfter(true)).toBeLessThanOrEqual(0.2);
 });
 
-test.each(["east", "w2"])("LEAN-10: every hub is full while %s speaks an older version", (older) => {
-  const { world, restart, register, clustersAt, lean } = planet();
-  register("g", "far");
-  restart(older, { protocolVersion: 11 });
-  world.run(6_000);
-  expect([lean(), clustersAt("w2"), clustersAt("w4")]).toEqual([[], ["far"], ["far"]]);
-  restart(older);
-  world.run(STAY_FULL_MS + 6_000);
-  expect([lean(), clustersAt("w4")]).toEqual([["w3", "w4"], []]);
-});
-
 test("LEAN-10: after a hub's update, the others repeat the records that it could not forward whole", () => {
   const { world, restart, register, hub } = planet();
   const space = () => hub("w4").registry.status().limits.catalog_space.used;
-  restart("w2", { protocolVersion: 12 });
   register("east", "far");
   world.run(20_000);
   const numbers = () => ["hub", "occupancy"].map((key) => hub("w4").registry.storeFor(null).newest("east", key)?.seq);
   const before = numbers();
-  restart("w2");
+  restart("w2", { protocolVersion: NEWEST_VERSION + 1 });
   world.run(20_000);
   expect(numbers().filter((seq) => before.includes(seq))).toEqual([]);
   expect(space()).toBeGreaterThan(0);
 });
 
 test("LEAN-10: a hub that becomes full logs the reason, and the hub that has caused it", () => {
-  const { world, restart } = planet();
+  const { world } = planet();
   world.kill("w1");
   world.run(15_000);
-  restart("east", { protocolVersion: 11 });
-  world.run(6_000);
   const logged = world.trace.flatMap(({ hub, effects }) =>
     effects.flatMap((effect) =>
       effect.kind === "log" && effect.event === "became_full" ? { hub, ...effect.fields } : [],
     ),
   );
-  expect(logged).toEqual([
-    { hub: "w3", reason: "replacement", hub_id: "w1" },
-    { hub: "w4", reason: "older_hub", hub_id: "east" },
-  ]);
+  expect(logged).toEqual([{ hub: "w3", reason: "replacement", hub_id: "w1" }]);
 });
 
 test("LEAN-11: a lean owner ejects an endpoint whose only peer is in another region", () => {

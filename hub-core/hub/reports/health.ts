@@ -2,8 +2,10 @@
  * The three checks of `GET /health`. "Degraded" means that the hub still serves requests despite a problem. "Unhealthy"
  * means that it should get no traffic. A hub that is configured to be alone is healthy.
  */
+
 import { describeMissing } from "../../base/missing-records.ts";
 import type { DurationMs, HubId, Millis, RegionId, Tier } from "../../base/types.ts";
+import { TOO_OLD } from "../../base/wire/versions.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
 
@@ -158,7 +160,7 @@ function gossipNote({ id, gossip }: Group): string {
 // ── Membership ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
 function membershipFaults(hub: HealthParts, now: Millis): Fault[] {
-  const faults = [...refusalFaults(hub), ...otherGlobalFaults(hub, now)];
+  const faults = [...refusalFaults(hub), ...tooOldFaults(hub, now), ...otherGlobalFaults(hub, now)];
   const { clonedAt, groups } = hub;
   if (clonedAt !== null && now - clonedAt < CLONE_REPORTED_FOR_MS) {
     const message = `another instance of ${hub.self.hubId} was seen ${secondsSince(clonedAt, now)}`;
@@ -177,6 +179,12 @@ function membershipFaults(hub: HealthParts, now: Millis): Fault[] {
   if (now - pausedAt < PAUSE_REPORTED_FOR_MS)
     faults.push({ status: "degraded", message: `this hub was paused until ${secondsSince(pausedAt, now)}` });
   return faults;
+}
+
+/** The other checks would show such a peer as merely failed. */
+function tooOldFaults({ links: { tooOld } }: Pick<Hub, "links">, now: Millis): Fault[] {
+  if (tooOld === null || now - tooOld.at >= REPORTED_FOR_MS) return [];
+  return [{ status: "degraded", message: `${tooOld.peer} ${TOO_OLD}` }];
 }
 
 /** A hub that was refused receives no catalog, so no client should be sent to it. */

@@ -192,7 +192,7 @@ function recheckOf({ decisions }: Pick<Hub, "decisions">, caller: Caller | undef
     (reply.ok ? answered({ ...(reply.value as object), revocations: decisions.revocations.fingerprint }) : reply);
 }
 
-/** Only admins may change revocations. Requests from older edges, which do not identify the caller, are refused. */
+/** Only admins may change revocations. A request without a caller is refused. */
 function misusedRevocation(
   hub: Pick<Hub, "decisions">,
   request: RequestOf<"state-put" | "state-delete">,

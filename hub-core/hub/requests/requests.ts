@@ -35,5 +35,5 @@ export type ReplyTo<Kind extends RequestKind> = Reply<AnswerTo<Kind>>;
  */
 export type RequestOf<Kind extends RequestKind> = Request & { readonly kind: Kind };
 
-/** A request as the edge sends it. Edges of older builds omit the caller. */
+/** A request as the edge sends it. Its own requests have no caller. */
 export type Question = Request & { readonly caller?: Caller };

@@ -1,6 +1,5 @@
 /** Gossip state for one linked member of the group. */
 import type { HubId, Millis, RegionId } from "../../base/types.ts";
-import { OLDEST_VERSION } from "../../base/wire/versions.ts";
 import { RangeRequests } from "./range-requests.ts";
 import { ReceiveWindow } from "./receive-window.ts";
 import type { RecentRumor } from "./recent-rumors.ts";
@@ -12,8 +11,6 @@ export interface GossipPeer {
   readonly region: RegionId;
   /** Round-trip time, or null until it has been measured. */
   readonly rttMs: number | null;
-  /** The link's protocol version, if it is known. */
-  readonly protocol?: number | null;
 }
 
 /** Assumed round-trip time before the first measurement, typical of an intercontinental link. */
@@ -27,7 +24,6 @@ export class Peer implements GossipPeer {
   readonly hubId: HubId;
   region: RegionId;
   rttMs: number | null;
-  protocol = OLDEST_VERSION;
   /** As the peer's latest digest says. */
   isLean = false;
   /** When we last sent a digest because the peer was wrong about our being lean. */
@@ -65,7 +61,6 @@ export class Peer implements GossipPeer {
   update(peer: GossipPeer): void {
     this.region = peer.region;
     this.rttMs = peer.rttMs ?? this.rttMs;
-    this.protocol = peer.protocol ?? this.protocol;
   }
 
   announceLater(rumor: RecentRumor): void {

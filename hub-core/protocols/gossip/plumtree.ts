@@ -82,11 +82,6 @@ export class Plumtree {
     const { store, recent, missing, order, counters, lean } = this.#state;
     counters.add("rumors_received");
     const announcers = missing.arrived(rumor);
-    // The outlines of version 0.3.0 include links and summaries. Rejecting those would leave a gap in our copy.
-    if (isOutline && lean.skips(rumor)) {
-      if (previous !== null) lean.advance(rumor.origin, previous, rumor.seq, isOutline);
-      return "stale";
-    }
     const known = recent.get(rumor);
     // A hub that fetches its lost log (REG-12) has ignored the records that reached it before it knew of the loss.
     const isFetched = rumor.origin === this.#state.self.hubId && rumor.seq > store.completeTo(rumor.origin);

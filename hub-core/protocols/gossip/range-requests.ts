@@ -19,7 +19,7 @@ export interface RangeRequest {
 
 /** Maximum number of origins with a pending range. The next anti-entropy round picks up the rest. */
 export const MAX_RANGES = 1_024;
-/** No record follows this number, so a request for those cancels an earlier request in every protocol version. */
+/** No record follows this number, so a request for those cancels an earlier request. */
 export const NOTHING_MORE = Number.MAX_SAFE_INTEGER;
 
 export class RangeRequests {

@@ -7,6 +7,7 @@ import type { HubId, HubIdentity, Tier } from "../../base/types.ts";
 import type { Leadership } from "../../base/wire/catalog.ts";
 import { decodeFrame, encodeFrames } from "../../base/wire/frame.ts";
 import type { Message } from "../../base/wire/messages.ts";
+import { HELLO_VERSION, NEWEST_VERSION, OLDEST_VERSION } from "../../base/wire/versions.ts";
 import type { PeerProof } from "../../hub/contract.ts";
 import type { LinkEvent, LinksOptions } from "./link-types.ts";
 import { Links } from "./links.ts";
@@ -45,7 +46,7 @@ function linksOf(self: HubIdentity, more: Partial<LinksOptions>): Links {
     self,
     incarnation: () => 1,
     instance: 99,
-    versions: { oldest: 1, newest: 2 },
+    versions: { oldest: OLDEST_VERSION, newest: NEWEST_VERSION },
     dialTimeoutMs: 5_000,
     pauseToleranceMs: 3_000,
     network: profileValues(null).network,
@@ -63,24 +64,22 @@ function linksOf(self: HubIdentity, more: Partial<LinksOptions>): Links {
 }
 
 /** Opens an incoming link and delivers each message in its own frame. */
-function hear(
-  links: Links,
-  peer: HubIdentity,
-  messages: readonly Message[],
-  newest = 2,
-  proof: PeerProof | null = null,
-): void {
+function hear(links: Links, peer: HubIdentity, messages: readonly Message[], proof: PeerProof | null = null): void {
   links.opened({ link: 1, peer: peer.hubId, direction: "in", ...(proof && { proof }) }, contextAt(0, out));
   const hello: Message = {
     kind: "hello",
     oldestVersion: 1,
-    newestVersion: newest,
+    newestVersion: NEWEST_VERSION,
     hub: peer,
     incarnation: 4,
     instance: 7,
   };
   for (const message of [hello, ...messages]) {
-    const options = { version: message === hello ? 1 : newest, maxBytes: MAX_BYTES, compression: false };
+    const options = {
+      version: message === hello ? HELLO_VERSION : NEWEST_VERSION,
+      maxBytes: MAX_BYTES,
+      compression: false,
+    };
     for (const bytes of encodeFrames([message], options).frames) links.received(1, bytes, news, contextAt(0, out));
   }
   links.flush(out);
@@ -92,7 +91,9 @@ const CLAIM: Message = { kind: "stand-in", leadership: LEADERSHIP };
 
 test("COORD-1: a hub outside the group is accepted after its acting coordinator claim", () => {
   hear(linksOf(G, {}), STAND_IN, [CLAIM]);
-  expect(news).toEqual([{ kind: "up", hub: STAND_IN, incarnation: 4, instance: 7, version: 2, standsIn: LEADERSHIP }]);
+  expect(news).toEqual([
+    { kind: "up", hub: STAND_IN, incarnation: 4, instance: 7, version: NEWEST_VERSION, standsIn: LEADERSHIP },
+  ]);
   expect(closed).toEqual([]);
 });
 
@@ -107,17 +108,15 @@ test("COORD-4: a superseded acting coordinator is rejected", () => {
   expect(closed).toEqual(["not-in-group"]);
 });
 
-test("COORD-1: a hub that cannot be an acting coordinator, or uses the older protocol, is rejected at its hello", () => {
+test("COORD-1: a hub that cannot be an acting coordinator is rejected at its hello", () => {
   hear(linksOf(G, {}), identity("x", "local", "r-unknown"), []);
-  hear(linksOf(G, {}), STAND_IN, [], 1);
-  expect(closed).toEqual(["not-in-group", "not-in-group"]);
+  expect(closed).toEqual(["not-in-group"]);
 });
 
 test("LINK-12: a peer without a shared group is not redialled immediately, whichever end refused", () => {
-  const oldest = { versions: { oldest: 1, newest: 1 } };
   const goodbye: Message = { kind: "goodbye", reason: "not-in-group" };
   const ends = [
-    [linksOf(G, oldest), []],
+    [linksOf(G, { mayStandIn: () => false }), []],
     [linksOf(G, { related: () => true }), [goodbye]],
   ] as const;
   for (const [links, said] of ends) {
@@ -134,7 +133,7 @@ test("COORD-1: an acting coordinator sends its claim first after the peer's hell
   links.queue("g", { kind: "ping", seq: 1, coordinate: null, updates: [] }, 0);
   links.flush(out);
   const said = sent.flatMap(({ version, messages }) => messages.map(({ kind }) => `${kind} in ${version}`));
-  expect(said).toEqual(["hello in 1", "stand-in in 2", "ping in 2"]);
+  expect(said).toEqual(["hello in 1", `stand-in in ${NEWEST_VERSION}`, `ping in ${NEWEST_VERSION}`]);
 });
 
 test.each([
@@ -142,12 +141,7 @@ test.each([
   ["its tier", { region: "east", tier: "local" }, "wrong_tier"],
 ] as const)("LINK-20: a hello that contradicts its token in %s closes the link", (_, proof, reason) => {
   const metrics = new Metrics();
-  hear(linksOf(G, { metrics }), identity("r-east", "regional", "g"), [], 2, proof);
+  hear(linksOf(G, { metrics }), identity("r-east", "regional", "g"), [], proof);
   expect({ closed, news }).toEqual({ closed: ["protocol"], news: [] });
   expect(metrics.value("federation_peers_refused_total", { reason })).toBe(1);
-});
-
-test("LINK-20: an older peer whose token has no tier is accepted", () => {
-  hear(linksOf(G, {}), identity("r-east", "regional", "g"), [], 2, { region: "east", tier: null });
-  expect(news).toMatchObject([{ kind: "up", hub: { hubId: "r-east" } }]);
 });

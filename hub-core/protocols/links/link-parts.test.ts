@@ -9,8 +9,9 @@ import { Metrics } from "../../base/telemetry/metrics.ts";
 import type { HubId, HubIdentity } from "../../base/types.ts";
 import { encode } from "../../base/wire/codec.ts";
 import { encodeFrames } from "../../base/wire/frame.ts";
-import { type Message, message } from "../../base/wire/messages.ts";
+import { type Message, message, messageSince } from "../../base/wire/messages.ts";
 import { partsOf } from "../../base/wire/parts.ts";
+import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { StepContext } from "../../hub/effects.ts";
 import type { LinkEvent, LinkOutbox } from "./link-types.ts";
 import { Links } from "./links.ts";
@@ -25,7 +26,7 @@ class End implements LinkOutbox {
   readonly links: Links;
   readonly id: HubId;
 
-  constructor(id: HubId, instance = 1, newest = 2) {
+  constructor(id: HubId, instance = 1, newest = NEWEST_VERSION) {
     this.id = id;
     this.links = new Links({
       records: [],
@@ -82,9 +83,9 @@ function relay(length: number, hops: number): Message {
 
 const ping = (seq: number): Message => ({ kind: "ping", seq, coordinate: null, updates: [] });
 
-/** Encodes each message as its own frame of version 2. */
+/** Encodes each message as its own frame. */
 function framed(...messages: Message[]): Uint8Array[] {
-  return [...encodeFrames(messages, { version: 2, maxBytes: MAX_BYTES, compression: false }).frames];
+  return [...encodeFrames(messages, { version: NEWEST_VERSION, maxBytes: MAX_BYTES, compression: false }).frames];
 }
 
 function greet(a: End, b: End): void {
@@ -106,15 +107,14 @@ beforeEach(() => {
 });
 
 test("LINK-17: sending a message that the peer's version lacks fails and is counted", () => {
-  const old = new End("old", 1, 1);
+  const old = new End("old", 1, messageSince("group-relay") - 1);
   const c = new End("c");
   greet(c, old);
   const effects = new StepContext(c.links, c.metrics, 0);
   expect(effects.send("old", relay(10, 1))).toBe(false);
-  expect(effects.send("old", ping(1))).toBe(true);
   expect(c.metrics.value("federation_messages_unsent_total", { kind: "group-relay" })).toBe(1);
   old.hear(c.said());
-  expect(old.heard()).toEqual([ping(1)]);
+  expect(old.heard()).toEqual([]);
   expect(old.metrics.value("federation_frames_rejected_total", { reason: "undecodable" })).toBe(0);
   // The message is sent to a peer whose version supports it.
   expect(new StepContext(a.links, a.metrics, 0).send("b", relay(10, 1))).toBe(true);

@@ -6,6 +6,7 @@ import { Metrics } from "../../base/telemetry/metrics.ts";
 import type { HubId, HubIdentity } from "../../base/types.ts";
 import { encodeFrames } from "../../base/wire/frame.ts";
 import type { Message, MessageOf } from "../../base/wire/messages.ts";
+import { NEWEST_VERSION, OLDEST_VERSION } from "../../base/wire/versions.ts";
 import type { LinkId } from "../../hub/contract.ts";
 import { newLink } from "./link.ts";
 import { asked, isSilent, ReplyTimeout, silenceAfter } from "./link-silence.ts";
@@ -17,7 +18,7 @@ const options: LinksOptions = {
   self: identity("a"),
   incarnation: () => 1,
   instance: 99,
-  versions: { oldest: 1, newest: 2 },
+  versions: { oldest: OLDEST_VERSION, newest: NEWEST_VERSION },
   dialTimeoutMs: 5_000,
   pauseToleranceMs: 3_000,
   network: profileValues(null).network,
@@ -47,7 +48,12 @@ function hear(links: Links, id: LinkId, message: Message, now: number): void {
 function greet(links: Links, id: LinkId, peer: HubId, now: number): void {
   links.opened({ link: id, peer, direction: "out" }, contextAt(now, out));
   const hub = identity(peer);
-  hear(links, id, { kind: "hello", oldestVersion: 1, newestVersion: 2, hub, incarnation: 1, instance: 1 }, now);
+  hear(
+    links,
+    id,
+    { kind: "hello", oldestVersion: 1, newestVersion: NEWEST_VERSION, hub, incarnation: 1, instance: 1 },
+    now,
+  );
 }
 
 let link = newLink(1, "b", "out", 0, options);

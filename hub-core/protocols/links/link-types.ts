@@ -40,7 +40,7 @@ export type LinkId = number;
 /** The region and tier from the peer's verified token. `tier` is null if the token has none. */
 export interface PeerProof {
   readonly region: RegionId;
-  readonly tier: Tier | null;
+  readonly tier: Tier;
 }
 
 export interface LinkOutbox {

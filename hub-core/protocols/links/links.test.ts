@@ -6,6 +6,7 @@ import { Metrics } from "../../base/telemetry/metrics.ts";
 import type { HubId, HubIdentity, Millis } from "../../base/types.ts";
 import { decodeFrame, encodeFrames } from "../../base/wire/frame.ts";
 import type { Message } from "../../base/wire/messages.ts";
+import { NEWEST_VERSION, OLDEST_VERSION } from "../../base/wire/versions.ts";
 import type { LinkId } from "../../hub/contract.ts";
 import type { LinkEvent, LinkOutbox } from "./link-types.ts";
 import { Links } from "./links.ts";
@@ -23,8 +24,8 @@ function hello(
 ): Message {
   return {
     kind: "hello",
-    oldestVersion: more.oldest ?? 1,
-    newestVersion: more.newest ?? 2,
+    oldestVersion: more.oldest ?? OLDEST_VERSION,
+    newestVersion: more.newest ?? NEWEST_VERSION,
     hub: identity(hubId, more.parent),
     incarnation: 1,
     instance: more.instance ?? 1,
@@ -59,7 +60,7 @@ function linksOf(self: HubId, maxConnections = 10): Links {
     self: identity(self),
     incarnation: () => 1,
     instance: 99,
-    versions: { oldest: 1, newest: 2 },
+    versions: { oldest: OLDEST_VERSION, newest: NEWEST_VERSION },
     dialTimeoutMs: 5_000,
     pauseToleranceMs: 3_000,
     network: { ...profileValues(null).network, maxConnections, leaseMs: LEASE_MS },
@@ -98,7 +99,7 @@ beforeEach(() => {
 });
 
 describe("greeting", () => {
-  test("LINK-1: the hello is the first frame, in the oldest version, and what comes before the peer's is dropped", () => {
+  test("LINK-1: the hello is the first frame, in version 1, and what comes before the peer's is dropped", () => {
     const links = linksOf("a");
     links.opened({ link: 1, peer: "b", direction: "in" }, contextAt(0, out));
     links.flush(out);
@@ -123,11 +124,11 @@ describe("greeting", () => {
   test("LINK-3: no version in common closes the link; else the newest common one is spoken", () => {
     const links = linksOf("a");
     links.opened({ link: 1, peer: "b", direction: "in" }, contextAt(0, out));
-    hear(links, 1, hello("b", { oldest: 3, newest: 4 }), 0);
+    hear(links, 1, hello("b", { oldest: NEWEST_VERSION + 1, newest: NEWEST_VERSION + 2 }), 0);
     expect(out.closed).toEqual([{ link: 1, reason: "protocol" }]);
     links.opened({ link: 2, peer: "c", direction: "in" }, contextAt(0, out));
-    hear(links, 2, hello("c", { newest: 1 }), 0);
-    expect(links.greeted().map((link) => link.greeting?.version)).toEqual([1]);
+    hear(links, 2, hello("c", { oldest: 1, newest: OLDEST_VERSION }), 0);
+    expect(links.greeted().map((link) => link.greeting?.version)).toEqual([OLDEST_VERSION]);
   });
 
   test("LINK-13: a new instance id on an open link reports the peer down, then up after a new handshake", () => {
@@ -239,7 +240,7 @@ describe("two links to one peer", () => {
     const links = linksOf("a");
     greet(links, 1, "b", "in", 0);
     greet(links, 2, "b", "out", 1);
-    hear(links, 1, { kind: "ping", seq: 1, coordinate: null, updates: [] }, 2, 2);
+    hear(links, 1, { kind: "ping", seq: 1, coordinate: null, updates: [] }, 2, NEWEST_VERSION);
     expect(news.at(-1)).toMatchObject({ kind: "message", from: "b", message: { kind: "ping" } });
     expect(out.closed).toEqual([]);
     hear(links, 1, { kind: "goodbye", reason: "duplicate" }, 3);
@@ -405,7 +406,7 @@ describe("limits", () => {
     greet(links, 1, "b", "in", 0);
     greet(links, 2, "x", "in", 1);
     greet(links, 3, "y", "in", 2);
-    hear(links, 2, { kind: "ping", seq: 1, coordinate: null, updates: [] }, 3, 2);
+    hear(links, 2, { kind: "ping", seq: 1, coordinate: null, updates: [] }, 3, NEWEST_VERSION);
     greet(links, 4, "joiner", "in", 4);
     expect(out.closed).toEqual([{ link: 3, reason: "over-limit" }]);
     expect(links.greeted().map(({ peer }) => peer)).toEqual(["b", "x", "joiner"]);

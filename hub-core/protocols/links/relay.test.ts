@@ -45,6 +45,7 @@ function network(links: readonly (readonly [HubId, HubId])[], published: readonl
   });
   const queue: { from: HubId; to: HubId; message: Message }[] = [];
   const catalog = {
+    hub: () => undefined,
     links: () => published.map((origin) => ({ origin, record: { links: peersOf(origin).map((peer) => ({ peer })) } })),
   } as unknown as CatalogView;
   const backbone = () => expected ?? new Map(links.flat().map((id) => [id, []]));
@@ -127,7 +128,7 @@ test("RAFT-57: sending fails if there is no path", () => {
   expect(network([["x", "y"]]).carried).toEqual([]);
   const relay = new Relay({
     self: "a",
-    catalog: { links: () => [] } as unknown as CatalogView,
+    catalog: { hub: () => undefined, links: () => [] } as unknown as CatalogView,
     metrics: new Metrics(),
     neighbours: () => [],
     backbone: () => new Map(),
@@ -148,7 +149,9 @@ test("RAFT-57: a relayed payload must be a consensus message of the same group",
     from: "z",
     to: "b",
     hops: 1,
-    message: message ? encode(messageCodec, message, NEWEST_VERSION) : new Uint8Array([250, 1, 2]),
+    message: message
+      ? Uint8Array.of(255, NEWEST_VERSION, ...encode(messageCodec, message, NEWEST_VERSION))
+      : new Uint8Array([250, 1, 2]),
     ...more,
   });
   hand("a", "b", relayed(null));
@@ -160,16 +163,11 @@ test("RAFT-57: a relayed payload must be a consensus message of the same group",
   expect(received).toHaveLength(1);
 });
 
-test("RAFT-57: message kinds newer than the relay version use only direct links", () => {
-  const { ways, carried, send } = network([
-    ["a", "b"],
-    ["b", "z"],
-  ]);
-  const traced = { ...VOTED, kind: "raft-traced", traces: [] } as const;
-  expect(send("a", "z", traced)).toBe(false);
-  expect(carried).toEqual([]);
-  expect(send("a", "b", traced)).toBe(true);
-  expect(ways("a", "z")).toEqual(["a>b", "b>z"]);
+test("RAFT-57: a consensus message that 0.6.0 has relayed, without its version, arrives", () => {
+  const { hand, received } = network([["a", "b"]]);
+  const message = encode(messageCodec, VOTED, 2);
+  hand("a", "b", { kind: "group-relay", group: "global", from: "z", to: "b", hops: 1, message });
+  expect(received).toEqual([{ at: "b", from: "z", message: VOTED }]);
 });
 
 const TRIANGLE: readonly (readonly [HubId, HubId])[] = [

@@ -140,8 +140,7 @@ export class Merge {
   }
 
   /**
-   * Fills in `standsIn` for a known member. The first update may have come through a hub whose older protocol version
-   * drops that field.
+   * Fills in `standsIn` for a known member. An earlier update of the same incarnation may have lacked it.
    */
   #learnRole(known: Member, update: UpdateOf<"alive">, via: HubId | null, ctx: Context): void {
     const { incarnation, standsIn } = update;

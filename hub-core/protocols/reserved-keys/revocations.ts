@@ -19,8 +19,8 @@ type Times = readonly [until: Millis, issuedUntil: Millis];
 export interface RevokedKeys {
   readonly digest: number;
   readonly keys: readonly string[];
-  /** In the order of `keys`. Older hubs omit it. */
-  readonly times?: readonly Times[];
+  /** In the order of `keys`. */
+  readonly times: readonly Times[];
 }
 
 export class Revocations {
@@ -33,10 +33,10 @@ export class Revocations {
   #listed: { readonly revoked: RevokedKeys; readonly until: Millis } | null = null;
   #fingerprint = 0;
 
-  /** An edge's copy. A revocation without times refuses every token that it names. */
+  /** An edge's copy. */
   static from({ keys, times }: RevokedKeys): Revocations {
     const copy = new Revocations();
-    for (const [at, key] of keys.entries()) copy.#add(key, times?.[at] ?? [Infinity, Infinity]);
+    for (const [at, key] of keys.entries()) copy.#add(key, times[at] as Times);
     return copy;
   }
 

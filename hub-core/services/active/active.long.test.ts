@@ -3,7 +3,7 @@ import { Applier, answerOf, cluster, declaration, service } from "../../apply/si
 import type { Caller } from "../../base/caller.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { Hub } from "../../hub/hub.ts";
-import { EMPTY, HubWorld, type WorldHub } from "../../hub/hub-world.test-helper.ts";
+import { HubWorld, type WorldHub } from "../../hub/hub-world.test-helper.ts";
 import type { DeclaredService } from "../declaration/declaration.ts";
 import type { Post, PostOutcome } from "../notifications/index.ts";
 import type { ActiveService } from "./answers.ts";
@@ -523,16 +523,6 @@ test("ACTIVE-8: the secrets of a promotion reach no edge, export or list of chan
   const shown = JSON.stringify([changes, exported, state(), world.hubs.get(at)?.features.view.declarations.rules]);
   expect(shown).not.toMatch(new RegExp(`hush|${SECRET}`));
   expect(answerOf(hubs.plan(at, exported)).changes).toEqual([]);
-});
-
-test("ACTIVE-8: a single_active service cannot be declared while a hub runs an older build", () => {
-  start(THREE_REGIONS, { failover: "nearest" });
-  world.kill("l-west");
-  world.boot("l-west", EMPTY, 7, { protocolVersion: 9 });
-  world.run(5_000);
-  expect(hubs.plan("r-west", declared())).toMatchObject({
-    problem: { code: "update_unfinished", extra: { hubs: ["l-west"] } },
-  });
 });
 
 test("SITE-6: an apply that removes the healthy active cluster is a risk, although a standby remains", () => {

@@ -90,8 +90,8 @@ export function listActive(
 }
 
 /**
- * Agents and scripts that were written for 0.1.0 report no readiness. But they list the changes only if they can promote,
- * so a list during the wait counts as their report (ACTIVE-10).
+ * A script need not report its readiness. It lists the changes only if it can promote, so a list
+ * during the wait counts as their report (ACTIVE-10).
  */
 export function notePromoter(
   { active }: Parts,

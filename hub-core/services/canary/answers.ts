@@ -32,7 +32,7 @@ export interface Canary {
   readonly stopped_by: Run["cause"];
   readonly compared: Compared;
   readonly summary: string;
-  /** Only for a stopped run. Hubs of 0.4.0 omit it. */
+  /** Only for a stopped run. */
   readonly stop_effect?: StopEffect | undefined;
 }
 

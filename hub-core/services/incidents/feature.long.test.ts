@@ -19,7 +19,6 @@ import { RECENT_MS } from "../traffic/recent-visits.ts";
 import { MAX_VISITED } from "../traffic/records.ts";
 import type { Series, TrafficRow } from "../traffic/rows.ts";
 import type { Sample } from "../traffic/samples.ts";
-import { VISITS_SINCE } from "../versions.ts";
 import { countedOf } from "./feature.ts";
 import type { IncidentAnswer } from "./index.ts";
 import { Recorder } from "./recorder.ts";
@@ -1455,16 +1454,6 @@ test.each([
     (lab: FetchLab) => {
       lab.fetch(2, { "api-1": "served" });
       lab.wait(RECENT_MS);
-    },
-  ],
-  [
-    "is visited while an older hub runs",
-    (lab: FetchLab) => {
-      lab.world.restart("west", { protocolVersion: VISITS_SINCE - 1 });
-      lab.world.run(10_000);
-      const row = { ...noFigures(), namespace: "default", service: "api", site: "", cluster: "api-1", isVisit: true };
-      lab.report([{ ...row, at: lab.world.now }], [], "east");
-      lab.world.run(2_000);
     },
   ],
 ])("INC-20: removing a service that %s opens nothing", (_, use) => {

@@ -22,8 +22,8 @@ export interface NotificationList {
   readonly receivers: readonly ListedReceiver[];
   /** The newest comes first. */
   readonly deliveries: readonly Delivery[];
-  /** The namespaces that have clusters, but nobody to notify. An older hub leaves this out. */
-  readonly namespaces_without_receivers?: readonly string[] | undefined;
+  /** The namespaces that have clusters, but nobody to notify. */
+  readonly namespaces_without_receivers: readonly string[];
 }
 
 export interface NotificationTest {

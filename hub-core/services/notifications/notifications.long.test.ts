@@ -453,14 +453,6 @@ test("NOTIFY-8: URLs and secrets are in no answer, log line or record, and an ex
   expect(text).not.toContain("hush");
 });
 
-test("NOTIFY-8: receivers are refused while a hub speaks an older protocol", () => {
-  const world = new HubWorld(HUBS);
-  world.kill("r-west");
-  world.boot("r-west", EMPTY, 7, { protocolVersion: 8 });
-  world.run(5_000);
-  expect(new Applier(world).plan("g", declared([HOOK]))).toMatchObject({ problem: { code: "update_unfinished" } });
-});
-
 const DAY = 1_440 * MINUTE;
 
 /** Returns a function that makes requests with a token that has `leftDays` of its `days` left. */

@@ -3,7 +3,7 @@ import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { Server } from "../serving/serving.ts";
 
-/** An endpoint without a request for this long harms nobody, if others serve. A site of 0.5.0 sends a trial every 70 s. */
+/** An endpoint without a request for this long harms nobody, if others serve. */
 export const IDLE_MS: DurationMs = 75_000;
 
 /** An endpoint that fails the requests of several visitors, whatever its checks say. */

@@ -114,19 +114,14 @@ test("a pause of 1.5 s moves nobody, however many requests it delays", () => {
 });
 
 test.each([
-  ["a site", {}, false, ["a"], 1],
-  ["no site", undefined, false, [], 1],
-  ["a site, beside an older hub", {}, true, ["a"], 1],
-  ["no site, beside an older hub", undefined, true, [], 0],
-])(
-  "PASSIVE-9: a service with %s loses its visitors at a failing copy",
-  (_, rules, hasOlderHub, inRecords, verdicts) => {
-    const { judge, play, cautionOf } = service();
-    Object.assign(judge, { rules, hasOlderHub });
-    play(15, { a: "failed", b: 300 });
-    expect([cautionOf("a")?.share, judge.inRecords, judge.published.length]).toEqual([0, inRecords, verdicts]);
-  },
-);
+  ["a site", {}, ["a"], 1],
+  ["no site", undefined, [], 1],
+])("PASSIVE-9: a service with %s loses its visitors at a failing copy", (_, rules, inRecords, verdicts) => {
+  const { judge, play, cautionOf } = service();
+  Object.assign(judge, { rules });
+  play(15, { a: "failed", b: 300 });
+  expect([cautionOf("a")?.share, judge.inRecords, judge.published.length]).toEqual([0, inRecords, verdicts]);
+});
 
 test("PASSIVE-12: the hub names a kind of request that is slow by nature, and doubts nobody for it", () => {
   const { play, findings } = service();

@@ -27,8 +27,6 @@ export type Doubt = Pick<Caution, "state" | "kinds" | "changedAt">;
 const OVERLOAD = { noticedMs: 1_500, reliefMs: 25_000 };
 /** A few visitors suffice to find out whether peers that were slow too have recovered. */
 const RECHECK = { withinMs: 60_000, share: 0.85 };
-/** A site Worker of 0.5.0 reads no share. It derives one from `changedAt`, which rises to 1 over this time. */
-const OLDER_RETURN_MS: DurationMs = 60_000;
 /** With a higher share of errors, an endpoint is not merely refusing its excess. */
 const MOSTLY_ERRORS = 0.8;
 /** About this many failures lead to a verdict. */
@@ -159,11 +157,7 @@ export class Steering {
 
     for (const overload of this.#overloads.values())
       for (const [key, { share }] of overload.shares(now))
-        add(key, now - Math.round(share * OLDER_RETURN_MS), {
-          share: rounded(share),
-          spreads: true,
-          isOverloaded: true,
-        });
+        add(key, now, { share: rounded(share), spreads: true, isOverloaded: true });
     return found;
   }
 

@@ -23,7 +23,7 @@ declare module "../../base/machine/feature-types.ts" {
 
 declare module "../../hub/requests/routes.ts" {
   interface SyncRequest {
-    /** Edges of older builds omit it, and get no rules. */
+    /** An isolate that omits it gets no rules. */
     readonly rulesDigest?: AllRules["digest"] | null;
   }
   interface SyncAnswer {
@@ -31,7 +31,7 @@ declare module "../../hub/requests/routes.ts" {
     readonly rules?: AllRules;
   }
   interface CatalogUpdate {
-    /** The digest of the sites' rules, and whether this catalog has their clusters. Older hubs omit it. */
+    /** The digest of the sites' rules, and whether this catalog has their clusters. */
     readonly sites?: { readonly digest: AllRules["digest"]; readonly isComplete: boolean };
   }
 }

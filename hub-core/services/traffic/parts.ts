@@ -38,7 +38,7 @@ export interface TrafficPart {
   readonly hubs: readonly HubId[];
   /** The hubs that left before the period began. They have nothing to add, so they are not missing. */
   readonly departed: readonly HubId[];
-  /** The hosts with `delivery: dns` that the query is about. Older hubs omit them. */
+  /** The hosts with `delivery: dns` that the query is about. Absent if there are none. */
   readonly uncounted?: readonly string[] | undefined;
   readonly series: readonly SeriesPart[];
   readonly points: readonly (Figures & { readonly at: Millis })[];

@@ -63,7 +63,7 @@ export interface Caution extends EndpointName {
   readonly kinds: readonly number[];
   /** It fails nearly all requests of these kinds, so even a visitor with a session loses little by trying a peer. */
   readonly failsAll?: boolean;
-  /** The share of its new visitors that it keeps, from 0 to 1. A hub of 0.5.0 sends neither this nor `trials`. */
+  /** The share of its new visitors that it keeps, from 0 to 1. */
   readonly share?: number;
   /** The share of the repeatable reads that test it. Absent once it has shown that it works with fewer visitors. */
   readonly trials?: number;
@@ -86,7 +86,7 @@ export interface UsualTimes extends Pick<EndpointName, "namespace" | "service"> 
 /** All that a hub has learned from samples, as it travels with each update of a catalog. */
 export interface Findings {
   readonly cautions?: readonly Caution[] | undefined;
-  /** Only a hub of 0.5.0 leaves it out. Such a hub judges only sites, and cannot tell an overload from a silence. */
+  /** Absent until a hub has answered, and for a service that hubs do not judge. */
   readonly usual_times?: readonly UsualTimes[] | undefined;
 }
 

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import type { HubView } from "../../base/machine/catalog-view.ts";
-import { DNS_SINCE } from "../../services/versions.ts";
 import { observersAmong } from "./observers.ts";
 
 test.each([
@@ -8,7 +7,7 @@ test.each([
   ["alive alive left", true],
   ["alive failed left", false],
 ])("DNS-5: a region that was shut down still counts: %s", (states, mayWrite) => {
-  const record = { protocol: DNS_SINCE };
+  const record = {};
   const hubs = states
     .split(" ")
     .map((state, i) => ({ hubId: `h${i}`, region: `r${i}`, tier: "regional", state, record }));

@@ -35,7 +35,7 @@ export interface SitesOptions
 }
 
 type Sockets = { readonly edge: SharedSocket; readonly site?: SharedSocket; readonly caddy?: NextSocket };
-type Known = Omit<SiteHosts, "synced" | "origins">;
+type Known = Omit<SiteHosts, "synced">;
 
 const LOOPBACK = "127.0.0.1";
 const STEP_MS = 1_000;

@@ -67,7 +67,7 @@ export async function shutdownLosses(target: Target, leaving: readonly string[])
 export async function regionLosses(target: Target, region: string, stateDir: string): Promise<string[]> {
   const status = await statusOf(target);
   const hubs = status.hubs.filter((hub) => hub.region === region);
-  if (hubs.length === 0 || status.removed_regions?.includes(region)) return [];
+  if (hubs.length === 0 || status.removed_regions.includes(region)) return [];
   const running = hubs.filter(isRunning).map(({ hub_id }) => hub_id);
   const ids = hubs.map(({ hub_id }) => hub_id);
   const [unsaved, keys, page] = await Promise.all([

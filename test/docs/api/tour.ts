@@ -99,7 +99,7 @@ async function routing(api: Recorder): Promise<void> {
   await api.call("listPaths", { from: "regional-us", to: "regional-eu", k: 2 });
   await api.call("getTopology");
   await api.call("getTopologyOverview");
-  await api.call("getCatalogSlice", {}, { protocol_version: 4, services: [service], places: ["Lyon"] });
+  await api.call("getCatalogSlice", {}, { protocol_version: 17, services: [service], places: ["Lyon"] });
   await api.call("reportLatency", {}, [{ from: "Lyon", to: "london-1", rtt_ms: 18 }]);
   const paths = [{ to: "london-1", rtt_ms: 17.5, age_ms: 2_000 }];
   await api.call("reportPaths", {}, { coordinates: { latitude: 45.76, longitude: 4.84 }, paths });
@@ -192,7 +192,7 @@ async function sites(api: Recorder): Promise<void> {
   await api.call("getSiteHosts");
   await api.call("stateEntrance", {}, { addresses: [], ready: ["www.shop.example"], leaving: false });
   await api.call("getLeases", {}, { namespace: "default", service: "web" });
-  await api.call("getSiteFeed", {}, { protocol_version: 8, rules_digest: null, digests: [], unreachable: [] });
+  await api.call("getSiteFeed", {}, { protocol_version: 17, rules_digest: null, digests: [], unreachable: [] });
 }
 
 async function activeClusters(api: Recorder): Promise<void> {

@@ -95,7 +95,7 @@ export function applyHere(c: HubContext, intent: Intent, request: string): Promi
       ([first]) => first ?? [],
     );
     const unserved = isRestore ? [] : [...lost, ...(await withVisitors(c, namespace, typos))];
-    const stranded = dryRun && !isRestore ? await trials.unserved(planned.value.otherRisks ?? []) : null;
+    const stranded = dryRun && !isRestore ? await trials.unserved(planned.value.otherRisks) : null;
     const failing = isRestore || intent.isBrief ? [] : await trials.failing(newChecks);
     const failed = risks.filter((risk) => broken.some(({ service }) => service === risk.service));
     const revived = [...planned.value.revived, ...failed.flatMap(({ fallback }) => fallback)];

@@ -145,7 +145,7 @@ export async function forward(
   });
   const { pathname, search } = new URL(request.url);
   if (!pathname.startsWith("/proxy/")) {
-    // An older edge reads only `authorization`, which may hold a visitor's credentials for a service.
+    // Outside the proxy, no service needs `authorization`, so it carries the caller's token and no visitor's credentials.
     const credential = headers.get(TOKEN_HEADER);
     headers.delete(TOKEN_HEADER);
     if (binding) headers.delete("authorization");

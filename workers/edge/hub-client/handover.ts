@@ -22,9 +22,9 @@ export interface Handover {
   readonly redirects: number;
   /** The client's position, as determined by the first edge. */
   readonly client: Coordinates | null;
-  /** The client's address, as determined by the first edge. Older edges omit it. */
+  /** The client's address, as determined by the first edge. */
   readonly address?: string | null;
-  /** When the first edge stops waiting for a write that it may give to another hub. Older edges omit it. */
+  /** When the first edge stops waiting for a write that it may give to another hub. */
   readonly until?: Millis | undefined;
   /** The caller, if it has reached the first edge through the entrypoint `Api`. */
   readonly binding?: Binding | undefined;

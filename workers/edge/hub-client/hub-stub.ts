@@ -37,8 +37,8 @@ export function namespaceStubs(namespace: Env["HUB"], region: Deployment["region
     return {
       async ask(question, wait) {
         const times = timesOf([wait]);
-        const synced = question.kind === "edge-sync" ? await callSync(object(), { question, times }) : null;
-        return checkDelay(times, synced ?? received(await object().ask(sent(question), undefined, times)));
+        if (question.kind === "edge-sync") return checkDelay(times, await callSync(object(), { question, times }));
+        return checkDelay(times, received(await object().ask(sent(question), undefined, times)));
       },
       async askAll(questions, waits = []) {
         const times = timesOf(waits);

@@ -150,6 +150,6 @@ export function isGone({ state }: { readonly state: string }): boolean {
 async function knownHubs(hubs: Hubs): Promise<KnownMembers> {
   const { reply } = await hubs.ask({ kind: "registry-status" });
   if (!reply.ok) return { known: [], removed: [], failure: reply, isComplete: false };
-  const { hubs: known, removed_regions: removed = [] } = reply.value;
+  const { hubs: known, removed_regions: removed } = reply.value;
   return { known, removed, failure: null, isComplete: !isIncomplete(reply) };
 }

@@ -8,7 +8,7 @@ import type { Question } from "../../../hub-core/hub/index.ts";
 import { within } from "../../../lib/waits.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
 
-/** A hub that has refused a socket has many watchers or an older build. It gets ordinary polls for this long. */
+/** A hub that has refused a socket has many watchers. It gets ordinary polls for this long. */
 const REFUSED_FOR_MS: DurationMs = 60_000;
 
 export class SocketPolls {

@@ -29,8 +29,6 @@ export interface RulesOfServices {
   readonly timeoutMs: DurationMs;
   /** The services whose routes need a lease, by namespace. */
   readonly singleActive: ReadonlyMap<string, ReadonlySet<string>>;
-  /** Clients with an older protocol version would ignore the leases. */
-  readonly leasesSince: number;
   isSingleActive(namespace: string | null, service: string): boolean;
   /** True if the name could be the last or the next one of such a service. */
   mayBeRenamed(namespace: string | null, service: string): boolean;

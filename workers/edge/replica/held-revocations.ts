@@ -16,7 +16,6 @@ type Answer = Pick<AnswerTo<"edge-sync">, "revoked" | "leased" | "progress">;
 type Keys = NonNullable<Answer["revoked"]>;
 
 interface List {
-  /** Without `times`, it is an older hub's, which also names the tokens that a subject has got since its revocation. */
   readonly keys: Keys;
   readonly revocations: Revocations;
 }
@@ -65,9 +64,9 @@ export class HeldRevocations {
     if (this.#list === null) return "unknown";
     const isNamed = this.#list.revocations.refusal(caller, now) !== null;
     // A hub that lags would accept a token that only an earlier list names.
-    if (isNamed && this.#list.keys.digest === MERGED && this.#list.keys.times) return "revoked";
+    if (isNamed && this.#list.keys.digest === MERGED) return "revoked";
     if (this.#isLeased) return isNamed ? "revoked" : "valid";
-    return isNamed ? (this.#list.keys.times ? "named" : "unknown") : "unnamed";
+    return isNamed ? "named" : "unnamed";
   }
 
   get askedAt(): Millis {
@@ -167,14 +166,13 @@ export class HeldRevocations {
 /** Returns `next` itself if it refuses everything that `held` does. */
 function merged(next: Keys, held: Keys, now: Millis): Keys {
   const [added = [], earlier = []] = [next, held].map(({ keys, times }) =>
-    keys.map((key, at) => ({ key, times: times?.[at] })),
+    times.map((each, at) => ({ key: keys[at] as string, times: each })),
   );
   const listed = new Set(added.map((entry) => JSON.stringify(entry)));
-  const lost = earlier.filter((entry) => (entry.times?.[0] ?? Infinity) > now && !listed.has(JSON.stringify(entry)));
+  const lost = earlier.filter((entry) => entry.times[0] > now && !listed.has(JSON.stringify(entry)));
   if (lost.length === 0) return next;
   const all = [...added, ...lost];
-  const times = all.flatMap((entry) => (entry.times ? [entry.times] : []));
-  return { digest: MERGED, keys: all.map(({ key }) => key), ...(times.length === all.length && { times }) };
+  return { digest: MERGED, keys: all.map(({ key }) => key), times: all.map(({ times }) => times) };
 }
 
 /** A revocation names a subject or a token's id, so it cannot concern a caller who has neither. */

@@ -1,7 +1,6 @@
 /** How often isolates call their hubs. */
 import { expect, test } from "vitest";
 import { refused } from "../../../hub-core/base/problem.ts";
-import type { Question } from "../../../hub-core/hub/index.ts";
 import { hubCalls } from "../../../infra/deploy/bill/hub-calls.ts";
 import type { Observed } from "../../../test/bench/isolates/fleet.ts";
 import { median, quantile } from "../../../test/bench/table.ts";
@@ -51,17 +50,11 @@ test("a busy isolate calls one hub four times a second, and stops after it has r
   expect((await region.run(5, { rps: 0 })).calls).toEqual({});
 });
 
-test.each([
-  ["has left", (hub: string) => (hub === "hub-0" ? refused(503, "hub_left", "") : null)],
-  [
-    "runs the previous build",
-    (_: string, { kind }: Question) => (kind === "edge-sync" ? refused(503, "hub_outdated", "") : null),
-  ],
-])("changes, metrics and decisions still arrive if the hub %s", async (_, intercept) => {
+test("changes, metrics and decisions still arrive if the hub has left", async () => {
   const region = new Region(3, 1);
   const decisions = (): number => [...region.world.hubs.values()].reduce((sum, { decided }) => sum + decided.size, 0);
   await region.run(1, { rps: 50 });
-  region.intercept = intercept;
+  region.intercept = (hub) => (hub === "hub-0" ? refused(503, "hub_left", "") : null);
   region.register("second");
   const [delays] = await Promise.all([region.fleet.delaysUntil("second", 1_000), region.run(2, { rps: 50 })]);
   await region.run(1, { rps: 0 });

@@ -66,7 +66,7 @@ export function withContents({ answer, ...copy }: Copy, contents: Contents): Cop
   const places = new Map(byUse.map(({ name }, place) => [name, place]));
   const placeOf = (name: string): number => places.get(name) ?? places.size;
   const services = (answer.catalog.only?.services ?? []).toSorted((a, b) => placeOf(a) - placeOf(b));
-  return { ...copy, answer: { ...answer, catalog: { ...answer.catalog, only: { services, sums: [] } } }, contents };
+  return { ...copy, answer: { ...answer, catalog: { ...answer.catalog, only: { services } } }, contents };
 }
 
 /** Whether the list would take in a further service, or a later or more regular use of one. */

@@ -9,7 +9,6 @@ import { SliceCopy } from "../../../hub-core/catalog/mirror/index.ts";
 import { HubWorld } from "../../../hub-core/hub/hub-world.test-helper.ts";
 import type { Question } from "../../../hub-core/hub/index.ts";
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../../hub-core/services/store/feed.ts";
-import { ACTIVE_SINCE } from "../../../hub-core/services/versions.ts";
 import { feedToken } from "../../../lib/http/feed-token.ts";
 import { LEASES_PATH } from "../../../lib/single-active/lease-call.ts";
 import { oneRegion } from "../../../test/bench/isolates/federation.ts";
@@ -169,7 +168,7 @@ test("TRAFFIC-3: the proxy counts answers and outages, but no names or condition
   ]);
 });
 
-test("only peers get leases, and an older site Worker gets rules that lead to no cluster of a single_active service", async () => {
+test("only peers get leases, and the rules name a single_active service", async () => {
   api.apply(HUB, declaration([service("web", [cluster("a", "east")], { failover: "single_active" })]));
   world.run(2_000);
   // An edge whose clock is ahead of its hub's gets a shorter lease.
@@ -181,9 +180,13 @@ test("only peers get leases, and an older site Worker gets rules that lead to no
   expect((await leasesWith("another key")).status).toBe(401);
   expect(await (await leasesWith(PEER_KEY)).json()).toMatchObject({ leases: [{ cluster_id: "a", epoch: 1 }] });
   const current = (await (await feed()).json()) as FeedAnswer;
-  const older = (await (await feed({ protocol_version: ACTIVE_SINCE - 1 })).json()) as FeedAnswer;
-  expect([current, older].map(({ rules }) => rules?.[0]?.services[0]?.name)).toEqual(["web", "web (single_active)"]);
-  expect(older.rules_digest).not.toBe(current.rules_digest);
+  expect(current.rules?.[0]?.services[0]?.name).toBe("web");
+});
+
+test("LINK-3: a site Worker from before 0.6.0 is told to update through that release", async () => {
+  const response = await feed({ protocol_version: 16 });
+  const problem = { status: 409, code: "client_too_old", detail: expect.stringContaining("Update through 0.6.0") };
+  expect(await response.json()).toMatchObject(problem);
 });
 
 test("ROUTE-95: the feed names the hubs whose clusters it may lack", async () => {

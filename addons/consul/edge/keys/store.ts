@@ -63,7 +63,7 @@ export async function readRange({ api, query, blocking, method }: ConsulCall, ra
       const given = { query: { prefix: key, consistency, limit: isPrefix ? "1000" : "1", cursor } };
       const page = (await api.page(listKeys, given)) as AnswerTo<"state-list">;
       // With the revision of the first page, a blocking query reports the changes that happened between pages.
-      first ??= { revision: page.revision, lastDeletion: page.last_deletion ?? page.revision };
+      first ??= { revision: page.revision, lastDeletion: page.last_deletion };
       const found = page.keys.filter((each) => isPrefix || each.key === key);
       keys.push(...(onlyNames ? found.map((each) => ({ ...each, value: null })) : found));
       cursor = page.next_cursor ?? undefined;

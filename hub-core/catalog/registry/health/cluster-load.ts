@@ -137,8 +137,8 @@ export class ClusterLoad {
     const queued = ofFull > 0 ? Math.round(inFlight - ofFull) : -1;
     if (queued < 0) return UNSEEN_QUEUE;
     this.#mostQueued = Math.max(this.#mostQueued, queued);
-    // Beyond its longest queue, a server may refuse requests or fail to count them. An agent of 0.4.0 reports a load
-    // of 1, and then stays silent while the queue grows.
+    // Beyond its longest queue, a server may refuse requests or fail to count them. An agent may also report a load
+    // of 1, and then stay silent while the queue grows.
     const mayHideMore = queued >= NEAR_LONGEST * this.#mostQueued || this.#full.isRunning;
     return Math.max(queued / ofFull, mayHideMore ? UNSEEN_QUEUE : 0);
   }

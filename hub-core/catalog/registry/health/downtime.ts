@@ -4,7 +4,7 @@
  */
 import type { DurationMs, Millis } from "../../../base/types.ts";
 
-/** Time for a cluster to report back after its hub restarts. Agents of 0.1.0 pause up to 30 s between attempts. */
+/** Time for a cluster to report back after its hub restarts. */
 export const RETURN_MS: DurationMs = 300_000;
 /** The count is published and stored this often per limit, so a restart loses little of it. */
 const SAVES_PER_LIMIT = 12;

@@ -10,7 +10,7 @@ export function absenceStart({ rampUntil }: ClusterRecord, now: Millis): Millis 
   return Math.max(0, now - Math.max(0, (rampUntil ?? 0) - now));
 }
 
-/** Hubs of 0.4.0 store no start. Their records get a longer ramp-up, never a shorter one. */
+/** A stored record may lack the start. It gets a longer ramp-up, never a shorter one. */
 export function rampEnd(absent: ClusterRecord, returnsAt: Millis, limitMs: DurationMs): Millis {
   const { rampUntil: start, stateSince } = absent;
   const isKnown = start !== null && start <= Math.min(stateSince, returnsAt);

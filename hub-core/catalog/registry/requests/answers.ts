@@ -166,8 +166,7 @@ export interface RegistryStatus {
   readonly summaries: readonly RegionAnswer[];
   readonly groups: readonly GroupAnswer[];
   readonly missing_hubs?: readonly HubId[];
-  /** Absent in the answer of an older hub. */
-  readonly removed_regions?: readonly RegionId[];
+  readonly removed_regions: readonly RegionId[];
   readonly catalog_version: number;
 }
 

@@ -36,7 +36,7 @@ export function replacedIn(write: ClusterWrite, record: ClusterRecord, now: Mill
     const isForeign = own !== undefined && namespace !== record.namespace;
     if (isForeign || hasLostTo(record, (other) => other === namespace)) return idTaken(clusterId);
   }
-  // A record from an older build has no identity.
+  // A record that was stored before protocol version 7 has no identity.
   if (own === undefined || own === record.registeredAt || record.registeredAt === 0) return null;
   // An unlimited token does not show the caller's namespace.
   if (own > record.registeredAt && write.kind !== "cluster-register" && hasLostTo(record, () => true))

@@ -41,8 +41,6 @@ export class StateWorld {
   island = new Set<HubId>();
   /** If false, hubs deliver only their own records and relay none. */
   relays = true;
-  /** The protocol version that the hubs announce. */
-  protocol: number = NEWEST_VERSION;
   #seq = 0;
   #version = 0;
   readonly #config: Partial<StateConfig>;
@@ -272,7 +270,7 @@ export class StateWorld {
       address: "",
       state: standing === "unknown" ? "alive" : standing,
       incarnation: 1,
-      record: { replica: this.nodes.get(hubId)?.replica ?? 0, protocol: this.protocol } as HubRecord,
+      record: { replica: this.nodes.get(hubId)?.replica ?? 0 } as HubRecord,
     };
   }
 

@@ -53,7 +53,7 @@ async function run(options: AuditOptions): Promise<void> {
   });
 }
 
-function reachOf({ reach }: Partial<AuditPage>, { administrative }: AuditOptions): string {
+function reachOf({ reach }: AuditPage, { administrative }: AuditOptions): string {
   return describeReach(reach, !administrative).map(paragraph).join("\n");
 }
 

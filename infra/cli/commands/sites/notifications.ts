@@ -76,9 +76,7 @@ function namespacesToTest(listed: NotificationList | null, name: string | undefi
   const meant = namespacesOf(listed.receivers.filter((each) => each.name === (name ?? each.name)));
   // `event_id` in the JSON is that of the first test, which scripts expect to be the one in default.
   if (meant.length > 0) return meant.sort((a, b) => Number(b === DEFAULT_NAMESPACE) - Number(a === DEFAULT_NAMESPACE));
-  const [first = listed.namespaces_without_receivers?.[0] ?? DEFAULT_NAMESPACE, second] = namespacesOf(
-    listed.receivers,
-  );
+  const [first = listed.namespaces_without_receivers[0] ?? DEFAULT_NAMESPACE, second] = namespacesOf(listed.receivers);
   if (second === undefined) return [first];
   const known = listed.receivers.map((each) => `${each.name} in ${each.namespace}`).join(", ");
   const detail = `no namespace has a receiver ${name}. The receivers are ${known}`;

@@ -3,7 +3,7 @@ import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Settings, Splits } from "../../../../hub-core/base/config/index.ts";
 import { covers, impliedNamespace, type Namespaces } from "../../../../hub-core/base/namespaces.ts";
 import type { Problem } from "../../../../hub-core/base/problem.ts";
-import { NEWEST_VERSION, OLDEST_VERSION } from "../../../../hub-core/base/wire/versions.ts";
+import { NEWEST_VERSION, OLDEST_VERSION, TOO_OLD } from "../../../../hub-core/base/wire/versions.ts";
 import {
   CELL_BYTES,
   MAX_CELLS,
@@ -34,7 +34,7 @@ export const sketchSchema = z
 
 export const sliceRequestSchema = z
   .object({
-    protocol_version: z.int().min(OLDEST_VERSION).openapi({ description: "The newest encoding that the caller reads" }),
+    protocol_version: z.int().min(1).openapi({ description: "The newest encoding that the caller reads" }),
     services: z.array(idSchema).max(MAX_SLICE_NAMES),
     places: z
       .array(z.string().min(1).max(128))
@@ -161,12 +161,7 @@ const NOT_SYNCED: Problem = {
   detail: "This edge has no complete catalog yet. Retry, or ask the edge of another region.",
 };
 
-/** An older caller then asks an edge for its routes. */
-const CALLER_TOO_OLD: Problem = {
-  status: 409,
-  code: "client_too_old",
-  detail: "A service has failover: single_active, which this version cannot route locally. Update the client or agent.",
-};
+export const CALLER_TOO_OLD: Problem = { status: 409, code: "client_too_old", detail: `This program ${TOO_OLD}.` };
 
 const sources = new WeakMap<Mirror, SliceSource>();
 
@@ -179,6 +174,7 @@ export function slicesOf(mirror: Mirror): SliceSource {
 export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(postSlice, async (c) => {
   const { caller, deployment, findPlace, network } = c.env;
   const { services, places, protocol_version, accepts_partial, ...holding } = c.req.valid("json");
+  if (protocol_version < OLDEST_VERSION) return sendProblem(c, CALLER_TOO_OLD);
   // Every local router polls, so a call for each would overload the hubs during an update.
   const mirrored = await mirrorUnlessRevoked(c, "accept");
   if (!mirrored.ok) return sendProblem(c, mirrored.problem);
@@ -198,7 +194,6 @@ export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     .flatMap(([namespace, names]) =>
       services.filter((name) => names.has(name)).map((service) => ({ namespace, service })),
     );
-  if (rules && singleActive.length > 0 && protocol < rules.leasesSince) return sendProblem(c, CALLER_TOO_OLD);
   const { settings } = deployment.federation;
   const limits = (rules?.namespaces ?? []).flatMap((namespace) =>
     services.flatMap((service) => {

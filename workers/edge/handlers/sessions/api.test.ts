@@ -36,6 +36,7 @@ async function apiOf(ask: SessionHost["ask"]): Promise<ReturnType<SessionApi>> {
     headers: { authorization: `Bearer ${await signed({ roles: ["operator"] })}` },
     network: { latitude: 39, longitude: -77, source: "query" },
     addressed: null,
+    address: null,
     openedAt: 0,
   });
 }

@@ -17,14 +17,13 @@ export interface AuditAnswer extends Pick<AuditPage, "entries" | "next_cursor"> 
   readonly reach: AuditReach;
 }
 
-/** A hub's page, another edge's answer, or the answer of a build without archives. */
-type Received = AuditPage | AuditAnswer | Pick<AuditPage, "entries" | "next_cursor">;
+/** A hub's page, or another edge's answer. */
+type Received = AuditPage | AuditAnswer;
 
 export async function gatherAudit(c: HubContext, filter: AuditFilter): Promise<Reply<AuditAnswer>> {
-  const first = await sendHere(c, { kind: "audit-list", ...filter }, {});
-  const reply = answeredBy(c, first);
+  const reply = answeredBy(c, await sendHere(c, { kind: "audit-list", ...filter }, {}));
   if (!reply.ok) return reply;
-  let page = pageIn(reply.value) ?? outdatedPage(reply.value, first.hubId);
+  let page = pageIn(reply.value);
   const deadline = Date.now() + LAST_ASKED_AFTER_MS;
   await pLimit(AT_ONCE).map(page.archives, async (hubId) => {
     const own = Date.now() < deadline ? await ownPart(c, hubId, filter) : null;
@@ -42,24 +41,13 @@ async function ownPart(c: HubContext, hub: HubId, filter: AuditFilter): Promise<
   return reply.ok ? reply.value : null;
 }
 
-/** Returns null for the answer of a build without archives. */
-function pageIn(received: Received): AuditPage | null {
+function pageIn(received: Received): AuditPage {
   if ("gaps" in received) return received;
-  if (!("reach" in received)) return null;
   const { entries, next_cursor, reach } = received;
   return { entries, next_cursor, gaps: reach.gaps, ordinary_since: reach.ordinary_since, archives: [] };
 }
 
-/** For a few minutes after a deployment, a hub may run an older build than its edge. It does not report its gaps. */
-function outdatedPage({ entries, next_cursor }: Received, hubId: HubId): AuditPage {
-  const now = isoTime(Date.now());
-  const gap = { hub_id: hubId, reason: "outdated", before: now, action: null } as const;
-  return { entries, next_cursor, gaps: [gap], ordinary_since: now, archives: [] };
-}
-
-function completed(page: AuditPage, hubId: HubId, own: AuditPage | null, { limit }: AuditFilter): AuditPage {
-  if (own === null)
-    return { ...page, gaps: page.gaps.map((gap) => (gap.hub_id === hubId ? { ...gap, reason: "outdated" } : gap)) };
+function completed(page: AuditPage, hubId: HubId, own: AuditPage, { limit }: AuditFilter): AuditPage {
   const ordinary_since =
     [page.ordinary_since, own.ordinary_since]
       .filter((at) => at !== null)

@@ -222,7 +222,7 @@ export const registryStatusSchema = z
     ),
     clusters: z.looseObject({ total: z.int(), healthy: z.int(), draining: z.int() }),
     services: z.int(),
-    removed_regions: z.array(z.string()).optional().openapi({ description: "The regions that a vote has removed" }),
+    removed_regions: z.array(z.string()).openapi({ description: "The regions that a vote has removed" }),
     summaries: z
       .array(regionSummary)
       .openapi({ description: "The latest summary from each regional hub, updated at most every 5 s" }),

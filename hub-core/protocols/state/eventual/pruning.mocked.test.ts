@@ -1,10 +1,14 @@
 import * as fc from "fast-check";
-import { expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { recordKeys } from "../../../base/wire/catalog.ts";
 import { CausalContext } from "../clocks/causal-context.ts";
 import { EMPTY, join, stateOf } from "../types/key-state.ts";
 import { fromContribution, toContribution } from "./contribution.ts";
+import { findPrunable } from "./pruning.ts";
 import { StateWorld } from "./world.test-helper.ts";
+
+vi.mock("./pruning.ts", { spy: true });
+beforeEach(() => void vi.mocked(findPrunable).mockReset());
 
 /** Long names fill a contribution with fewer than 100 counters. */
 const job = (n: number): string => String(n).padEnd(250, "-");
@@ -117,8 +121,10 @@ test("STATE-41: hubs that prune end with the same values as hubs that do not, af
   const script = fc.array(fc.tuple(action, fc.constantFrom(...hubs), fc.nat(6)), { minLength: 30, maxLength: 40 });
   let saved = 0;
   const property = fc.property(script, (steps) => {
-    const [older, pruning] = [15, 16].map((protocol) => {
-      const world = Object.assign(new StateWorld(hubs), { protocol });
+    const [keeping, pruning] = [false, true].map((prunes) => {
+      if (prunes) vi.mocked(findPrunable).mockReset();
+      else vi.mocked(findPrunable).mockReturnValue([]);
+      const world = new StateWorld(hubs);
       count(world, "a", "total");
       for (const [act, hub, n] of steps) {
         if (act === "count" || act === "remove")
@@ -131,9 +137,9 @@ test("STATE-41: hubs that prune end with the same values as hubs that do not, af
       world.run(5_000);
       return world;
     }) as [StateWorld, StateWorld];
-    expect(pruning.values("jobs")).toEqual(older.values("jobs"));
+    expect(pruning.values("jobs")).toEqual(keeping.values("jobs"));
     expect(new Set(hubs.map((hub) => pruning.read(hub, "jobs")?.version)).size).toBe(1);
-    saved += listStored(older).length - listStored(pruning).length;
+    saved += listStored(keeping).length - listStored(pruning).length;
   });
   await fc.assert(property, { numRuns: 8 });
   expect(saved).toBeGreaterThan(0);
