@@ -2,8 +2,7 @@
 
 import type { Context } from "../../../base/machine/outbox.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../base/problem.ts";
-import type { HubId } from "../../../base/types.ts";
-import { DEFAULT_NAMESPACE } from "../../../base/types.ts";
+import { DEFAULT_NAMESPACE, type HubId, type Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { withDecisions } from "../conversion/records.ts";
@@ -32,67 +31,127 @@ export type Restored = NonNullable<Register["restored"]>;
 /** Maximum redirects per registration. Hubs could otherwise loop, because their views of each other's capacity lag. */
 const MAX_REDIRECTS = 3;
 
+/** A registration, and what this hub knows of its cluster. */
+interface Application {
+  readonly write: Register;
+  readonly applicant: Applicant;
+  readonly place: ClusterPlace;
+  /** The cluster's record, if this hub owns it. */
+  readonly known: ClusterRecord | undefined;
+  /** The cluster's record at any owner. */
+  readonly former: ClusterRecord | undefined;
+}
+
+interface Identified {
+  readonly record: ClusterRecord;
+  /** The earlier identity that the record keeps, or null if it has a new one. */
+  readonly continued: Stamp | null;
+}
+
 export function register(write: Register, hub: Registrar, ctx: Context): Reply<RegistryAnswers["cluster-register"]> {
-  const { self, config, catalog, owned, tombstones, metrics } = hub;
+  const { self, catalog, owned, tombstones, metrics } = hub;
   const { now } = ctx;
   const { cluster, restored } = write;
-  const { clusterId, namespace = DEFAULT_NAMESPACE } = cluster;
+  const { clusterId } = cluster;
   // A restored cluster keeps its region, even if that has been removed.
   const mistake = validateRegistration(restored ? { ...cluster, region: undefined } : cluster, hub);
   if (mistake) return mistake;
   // The former owner may have sent the registration here, and must not get it back.
   if (write.redirects) hub.earlyWithdrawals.apply(clusterId, now);
-  const known = owned.isOwner(clusterId) ? owned.record(clusterId) : undefined;
-  const former = known ?? catalog.cluster(clusterId)?.record;
-  const where = placeOf(cluster, former, hub);
-  const applicant = { namespace, by: restored ? "restore" : "registration" } as const;
-  const refusal =
-    (known ? null : elsewhere(write, where, applicant, hub)) ?? (former && replacedIn(write, former, now));
+
+  const application = applicationOf(write, hub);
+  const refusal = ownershipRefusal(application, hub, now);
   if (refusal) return refusal;
-  if (owned.hasRivalOf(former ?? { clusterId, namespace })) return contested(clusterId);
+
   const at = Math.max(stampAfter(catalog.claims.entry(clusterId), now), tombstones.removedAt(clusterId) + 1);
-  const inherited = inheritedDecisions(catalog, clusterId, former?.namespace ?? namespace, now);
-  const { others: foreign, receipts, ...decided } = inherited;
-  const others = foreign.filter((other) => other.namespace !== namespace);
-  // An unlimited token can move the id to another namespace.
-  const moved = { kind: "removed", upTo: at, incarnation: 0, hasLost: false, keptUntil: 0, ...decided } as const;
-  if (former && former.namespace !== namespace) others.push({ namespace: former.namespace, ...moved });
-  const decisions = { ...decided, others, ...(restored && restoredIn(inherited, restored, self.hubId, at)) };
-  const incarnation = known?.incarnation ?? catalog.claims.highestIncarnation(clusterId) + 1;
-  const context = { self: self.hubId, ...where, incarnation, known, former, decisions, config: config.registry, now };
-  const started = recordOf(cluster, { ...context, registration: ownStampFrom(at, hub) });
-  const own = continuedBy(write, started, hub);
-  const record = own === null ? started : recordOf(cluster, { ...context, registration: own });
-  const oversize = checkSize(record);
-  if (oversize) return oversize;
-  // This hub may lack the metadata of a registration that is only repeated.
-  const replaced = former?.namespace !== namespace ? undefined : former.registeredAt === own ? record : former;
-  const growth = spaceOf(record) - (replaced ? spaceOf(replaced) : 0);
-  const backlog = former ? null : tooManyRemovals(hub, namespace);
-  const full = backlog ?? noSpace(hub, applicant, growth);
-  if (full && (backlog || !owned.makeSpace(record, growth, ctx))) {
-    metrics.count("registry_registrations_refused_total", 1, { code: full.problem.code });
-    return full;
-  }
-  if (!owned.has(clusterId)) owned.makeRoom(applicant, ctx);
+  const decisions = startingDecisions(application, at, hub, now);
   // Receipts are added last, so that they never make a registration too large.
-  const receipted = addReceipt(
-    { ...decisions, ...(receipts && { receipts }) },
-    hashRequest(write),
-    record.registeredAt,
-    !former,
-  );
+  const { receipts: _, ...withoutReceipts } = decisions;
+  const identified = identify(application, withoutReceipts, at, hub, now);
+  const { record } = identified;
+  const shortage = checkSize(record) ?? claimSpace(application, identified, hub, ctx);
+  if (shortage) return shortage;
+
+  const isNew = !application.former;
+  const receipted = addReceipt(decisions, hashRequest(write), record.registeredAt, isNew);
   // A hub that is away may hold the registration that a reconnection continues, even if no other hub does.
-  owned.register(
-    {
-      ...withDecisions(record, receipted),
-      usedSince: Math.min(record.usedSince, write.ifRegistration ?? Number.POSITIVE_INFINITY),
-    },
-    ctx,
-  );
+  const usedSince = Math.min(record.usedSince, write.ifRegistration ?? Number.POSITIVE_INFINITY);
+  owned.register({ ...withDecisions(record, receipted), usedSince }, ctx);
   metrics.count("registry_registrations_total");
   const answer = { cluster_id: clusterId, hub_id: self.hubId, catalog_version: catalog.version, ttl_ms: record.ttlMs };
-  return answered({ ...answer, registration: record.registeredAt }, former ? 200 : 201);
+  return answered({ ...answer, registration: record.registeredAt }, isNew ? 201 : 200);
+}
+
+function applicationOf(write: Register, hub: Registrar): Application {
+  const { clusterId, namespace = DEFAULT_NAMESPACE } = write.cluster;
+  const known = hub.owned.isOwner(clusterId) ? hub.owned.record(clusterId) : undefined;
+  const former = known ?? hub.catalog.cluster(clusterId)?.record;
+  const applicant: Applicant = { namespace, by: write.restored ? "restore" : "registration" };
+  return { write, applicant, place: placeOf(write.cluster, former, hub), known, former };
+}
+
+/** Returns null unless another hub should own the cluster, or another registration has a claim on its id. */
+function ownershipRefusal(application: Application, hub: Registrar, now: Millis): Refusal | null {
+  const { write, applicant, place, known, former } = application;
+  const { clusterId } = write.cluster;
+  const redirection = known ? null : elsewhere(write, place, applicant, hub);
+  const refusal = redirection ?? (former && replacedIn(write, former, now));
+  if (refusal) return refusal;
+  return hub.owned.hasRivalOf(former ?? { clusterId, namespace: applicant.namespace }) ? contested(clusterId) : null;
+}
+
+/** The drains, windows and removals that the registration inherits from its id, or gets from a backup. */
+function startingDecisions(application: Application, at: Stamp, { self, catalog }: Registrar, now: Millis): Decisions {
+  const { write, applicant, former } = application;
+  const { namespace } = applicant;
+  const inherited = inheritedDecisions(catalog, write.cluster.clusterId, former?.namespace ?? namespace, now);
+  const { others: foreign, receipts, ...own } = inherited;
+  const others = foreign.filter((other) => other.namespace !== namespace);
+  // An unlimited token can move the id to another namespace. That counts as a removal from the former one.
+  if (former && former.namespace !== namespace) {
+    const removal = { kind: "removed", upTo: at, incarnation: 0, hasLost: false, keptUntil: 0 } as const;
+    others.push({ namespace: former.namespace, ...removal, ...own });
+  }
+  const fromBackup = write.restored && restoredIn(inherited, write.restored, self.hubId, at);
+  return { ...own, others, ...fromBackup, ...(receipts && { receipts }) };
+}
+
+/** Builds the record. Its identity is a new one from `at` on, unless the registration continues an earlier one. */
+function identify(application: Application, decisions: Decisions, at: Stamp, hub: Registrar, now: Millis): Identified {
+  const { write, place, known, former } = application;
+  const { cluster } = write;
+  const { self, config, catalog } = hub;
+  const incarnation = known?.incarnation ?? catalog.claims.highestIncarnation(cluster.clusterId) + 1;
+  const context = { self: self.hubId, ...place, incarnation, known, former, decisions, config: config.registry, now };
+  const started = recordOf(cluster, { ...context, registration: ownStampFrom(at, hub) });
+  const continued = continuedBy(write, started, hub);
+  const record = continued === null ? started : recordOf(cluster, { ...context, registration: continued });
+  return { record, continued };
+}
+
+/** Frees the bytes and the slot that the record needs. Returns a refusal if it does not fit. */
+function claimSpace(application: Application, identified: Identified, hub: Registrar, ctx: Context): Refusal | null {
+  const { applicant, former } = application;
+  const { record } = identified;
+  const { owned, metrics } = hub;
+  const refuse = (refusal: Refusal): Refusal => {
+    metrics.count("registry_registrations_refused_total", 1, { code: refusal.problem.code });
+    return refusal;
+  };
+  const backlog = former ? null : tooManyRemovals(hub, applicant.namespace);
+  if (backlog) return refuse(backlog);
+  const growth = growthOf(application, identified);
+  const full = noSpace(hub, applicant, growth);
+  if (full && !owned.makeSpace(record, growth, ctx)) return refuse(full);
+  if (!owned.has(record.clusterId)) owned.makeRoom(applicant, ctx);
+  return null;
+}
+
+/** The space that the registration adds to its namespace. */
+function growthOf({ applicant, former }: Application, { record, continued }: Identified): number {
+  if (former?.namespace !== applicant.namespace) return spaceOf(record);
+  // A repeated registration adds nothing. This hub may lack its metadata, so the two sizes cannot be compared.
+  return former.registeredAt === continued ? 0 : spaceOf(record) - spaceOf(former);
 }
 
 /** The hubs take turns with the milliseconds, so that two of them do not give out the same identity. */
