@@ -69,7 +69,10 @@ export class RollbackGuard {
     this.#checkAt = Number.POSITIVE_INFINITY;
   }
 
-  /** A rival no longer counts once its hub has accepted the log with a new disk. */
+  /**
+   * True if another replica's log contradicts this one. That ends when its hub accepts this log under a new replica id,
+   * because the disk with the contradicting log is then gone.
+   */
   #isContradicted(): boolean {
     const { rival } = this.#raft.state;
     return rival !== null && (this.#accepted.get(rival.hubId) ?? rival.replica) === rival.replica;

@@ -31,9 +31,10 @@ type Order = AsyncIterable<HubId> | Iterable<HubId>;
 /** The members of the request's group, or of the global group if it names none. */
 export const GROUP: Plan = inGroup();
 export const GLOBAL_HERE: Plan = membersHere(GLOBAL_GROUP);
-export const REGION: Plan = among(({ hubs }) => hubs.candidates);
+/** The hubs of this edge's region, or the one that the request addresses. */
+export const OWN_HUBS: Plan = among(({ hubs }) => hubs.candidates);
 /** A starting hub may not know a key yet. */
-export const REGION_THEN_OTHERS: Plan = among(async function* ({ addressed, deployment, hubs }) {
+export const OWN_HUBS_THEN_OTHERS: Plan = among(async function* ({ addressed, deployment, hubs }) {
   yield* hubs.candidates;
   if (addressed === null) yield* membersElsewhere(deployment, hubs);
 });

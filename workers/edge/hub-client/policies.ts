@@ -2,7 +2,7 @@
 import type { RequestKind, RequestOf } from "../../../hub-core/hub/index.ts";
 import type { EventualOp } from "../../../hub-core/protocols/state/index.ts";
 import { BROADEST, forRoute, HOLDER, HOLDER_ANYWHERE, NEAREST, SYNCED } from "./catalog-plans.ts";
-import { GLOBAL_HERE, GROUP, REGION, REGION_THEN_OTHERS } from "./group-plans.ts";
+import { GLOBAL_HERE, GROUP, OWN_HUBS, OWN_HUBS_THEN_OTHERS } from "./group-plans.ts";
 import type { Effect, Plan } from "./round.ts";
 
 type Policy = readonly [Plan, Effect];
@@ -27,8 +27,8 @@ const POLICIES = [
 
   // Eventual keys.
   [SYNCED, "read", ["state-eventual-get", "state-eventual-list", "state-conflicts"]],
-  [REGION, "write", ["state-eventual-put"]],
-  [REGION_THEN_OTHERS, "write", ["state-eventual-delete"]],
+  [OWN_HUBS, "write", ["state-eventual-put"]],
+  [OWN_HUBS_THEN_OTHERS, "write", ["state-eventual-delete"]],
 
   // Consensus.
   [GROUP, "read", ["state-get", "state-list", "state-watch", "lease-get", "lease-list"]],
@@ -37,7 +37,7 @@ const POLICIES = [
   [GROUP, "read", ["proposal-get", "proposal-list", "consensus-status", "vote-statistics"]],
   [GROUP, "write", ["proposal-create", "proposal-withdraw"]],
   // A vote is cast on behalf of one hub.
-  [REGION, "write-once", ["proposal-vote"]],
+  [OWN_HUBS, "write-once", ["proposal-vote"]],
 
   // Sites.
   [BROADEST, "read", ["sites-list", "sites-export", "sites-versions", "service-hosts", "mirror"]],
@@ -88,7 +88,7 @@ const BY_KIND = new Map<AskedKind, Policy>();
 for (const [plan, effect, kinds] of POLICIES) for (const kind of kinds) BY_KIND.set(kind, [plan, effect]);
 
 export function policyOf(question: RequestOf<AskedKind>): Policy {
-  if (question.kind === "state-eventual-put" && !isIdempotent(question.op)) return [REGION, "write-once"];
+  if (question.kind === "state-eventual-put" && !isIdempotent(question.op)) return [OWN_HUBS, "write-once"];
   return BY_KIND.get(question.kind) as Policy;
 }
 
