@@ -915,7 +915,7 @@ export const ERROR_CODES = {
   session_unavailable: {
     status: [503],
     retry: "safe",
-    cause: "The hub has too many sessions, runs an older version, or is restarting.",
+    cause: "The hub has too many sessions, or is restarting.",
     remedy: "Use HTTP.",
   },
   site_unknown: {

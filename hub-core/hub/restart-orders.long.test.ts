@@ -173,7 +173,7 @@ test.each([
   );
 });
 
-test("RAFT-85: nodes that have given up their votes, as in 0.3.0, name the last voter, and serve with it", () => {
+test("RAFT-85: nodes that have given up their votes name the last voter, and serve with it", () => {
   const servers = three()
     .shutDown(..."abc")
     .start("a", "b");

@@ -1,5 +1,5 @@
 /**
- * Hubs before protocol version 14 order records by incarnation alone. Its high bits count lifetimes (from registration to
+ * An incarnation orders the records of one cluster. Its high bits count lifetimes (from registration to
  * removal), and its low bits count changes of owner. A removal uses the lifetime's last number.
  */
 const OWNERS_PER_LIFETIME = 2 ** 20;

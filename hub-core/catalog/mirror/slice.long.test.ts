@@ -101,7 +101,7 @@ test("a change of load alters only the digest of that service, also at another e
   expect(digests().map((digest, i) => digest === before[i])).toEqual([true, true, true, false, true]);
 });
 
-/** Updates the copy as a caller does, and returns the answers. An older edge ignores the sketch. */
+/** Updates the copy as a caller does, and returns the answers. */
 function follow(
   copy: SliceCopy,
   source: SliceSource,

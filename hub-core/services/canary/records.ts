@@ -2,7 +2,6 @@
 import { bool, type Decoded, f64, list, nullable, oneOf, struct, text, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
 import { USUAL_RULES } from "../record-rules.ts";
-import { CANARIES_SINCE } from "../versions.ts";
 
 /** Number of canary records in one hub's log. */
 export const CANARY_SLOTS = 128;
@@ -68,7 +67,7 @@ export const canaryRecord = recordKind({
   ...USUAL_RULES,
   name: "canary",
   tag: 21,
-  since: CANARIES_SINCE,
+  since: 17,
   key: { prefix: "canary/", slots: CANARY_SLOTS },
   priority: "urgent",
   recovery: {

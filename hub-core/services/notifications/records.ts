@@ -2,7 +2,6 @@
 import { type Decoded, nullable, oneOf, struct, text, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
 import { USUAL_RULES } from "../record-rules.ts";
-import { NOTIFICATIONS_SINCE } from "../versions.ts";
 
 /** Number of notification records in one hub's log. */
 export const MAX_NOTIFICATIONS = 256;
@@ -52,7 +51,7 @@ export const notificationRecord = recordKind({
   ...USUAL_RULES,
   name: "notification",
   tag: 20,
-  since: NOTIFICATIONS_SINCE,
+  since: 17,
   key: { prefix: "notification/", slots: MAX_NOTIFICATIONS },
   lifetime: "withdrawable",
   // All copies expire together, so that no pending one outlives the record of its delivery.

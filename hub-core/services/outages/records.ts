@@ -2,13 +2,12 @@
 import { bool, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
 import { USUAL_RULES } from "../record-rules.ts";
-import { OUTAGES_SINCE } from "../versions.ts";
 
 export const absenceRecord = recordKind({
   ...USUAL_RULES,
   name: "absence",
   tag: 44,
-  since: OUTAGES_SINCE,
+  since: 17,
   key: "absence",
   lifetime: "withdrawable",
   recovery: "withdraw",

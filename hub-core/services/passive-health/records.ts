@@ -2,7 +2,6 @@
 import { type Decoded, list, oneOf, struct, text, uint } from "../../base/wire/codec.ts";
 import { recordKind } from "../../base/wire/record-kind.ts";
 import { USUAL_RULES } from "../record-rules.ts";
-import { VERDICTS_SINCE } from "../versions.ts";
 
 export const MAX_VERDICTS = 32;
 export const MAX_KINDS_NAMED = 8;
@@ -32,7 +31,7 @@ export const verdictsRecord = recordKind({
   ...USUAL_RULES,
   name: "verdicts",
   tag: 29,
-  since: VERDICTS_SINCE,
+  since: 17,
   key: "verdicts",
   priority: "urgent",
   isVoidIfLost: true,

@@ -3,7 +3,6 @@ import { id } from "../../base/wire/catalog.ts";
 import { bool, type Decoded, list, struct, uint } from "../../base/wire/codec.ts";
 import { recordKind } from "../../base/wire/record-kind.ts";
 import { USUAL_RULES } from "../record-rules.ts";
-import { VISITS_SINCE } from "../versions.ts";
 
 export const MAX_VISITED = 256;
 
@@ -15,7 +14,7 @@ export const visitsRecord = recordKind({
   ...USUAL_RULES,
   name: "visits",
   tag: 45,
-  since: VISITS_SINCE,
+  since: 17,
   key: "visits",
   priority: "normal",
   isVoidIfLost: true,

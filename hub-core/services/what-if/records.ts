@@ -2,7 +2,6 @@
 import { bool, type Decoded, list, scaled, struct, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
 import { USUAL_RULES } from "../record-rules.ts";
-import { WEAK_SPOTS_SINCE } from "../versions.ts";
 
 export const MAX_USAGES = 1_000;
 export const MAX_STANDINGS = 2_000;
@@ -14,7 +13,7 @@ export const usageRecord = recordKind({
   ...USUAL_RULES,
   name: "usage",
   tag: 24,
-  since: WEAK_SPOTS_SINCE,
+  since: 17,
   key: "usage",
   lifetime: "withdrawable",
   priority: "normal",
@@ -30,7 +29,7 @@ export const standingsRecord = recordKind({
   ...USUAL_RULES,
   name: "standings",
   tag: 25,
-  since: WEAK_SPOTS_SINCE,
+  since: 17,
   key: "standings",
   priority: "normal",
   // A later revision of any hub supersedes it.

@@ -2,7 +2,6 @@
 import { bool, type Decoded, list, nullable, oneOf, type StructOf, struct, text, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
 import { USUAL_RULES } from "../../services/record-rules.ts";
-import { DNS_SINCE } from "../../services/versions.ts";
 
 /** The number of hosts in the whole federation, because a failover must stay far below the provider's rate limit. */
 export const DNS_SLOTS = 50;
@@ -64,7 +63,7 @@ export const dnsRecord = recordKind({
   ...USUAL_RULES,
   name: "dns",
   tag: 30,
-  since: DNS_SINCE,
+  since: 17,
   key: { prefix: "dns/", slots: DNS_SLOTS },
   priority: "urgent",
   // Lost findings would hide the hub's new ones. The other observers have copied the pause.
@@ -84,7 +83,7 @@ export const entranceRecord = recordKind({
   ...USUAL_RULES,
   name: "entrance",
   tag: 31,
-  since: DNS_SINCE,
+  since: 17,
   key: "entrance",
   priority: "urgent",
   isVoidIfLost: true,

@@ -18,7 +18,7 @@ export type Stamp = number;
 export interface Claim {
   /** The stamp of the registration, which is also its identity. An operator's removal has a stamp of its own. */
   readonly registration: Stamp;
-  /** `deregister_after` makes a claim `expired`. An older hub's record of another namespace makes it `replaced`. */
+  /** `deregister_after` makes a claim `expired`. Another namespace's record without stamps makes it `replaced`. */
   readonly kind: "owned" | "expired" | "removed" | "replaced";
   /** The stamp of the declaration that has defined the cluster, or 0. */
   readonly declaredIn: number;
@@ -170,7 +170,7 @@ export function entryOf(namespace: string, { others, ...decided }: Decisions, ow
   return entry.set(namespace, { ...EMPTY, ...decided, ...own });
 }
 
-/** Receipts do not count, because an older owner could never absorb them. */
+/** Receipts do not count, because they decide nothing. */
 export function isSame(a: Decisions, b: Decisions): boolean {
   const textOf = ({ drain, instanceDrain, window, others }: Decisions): string =>
     canonical([

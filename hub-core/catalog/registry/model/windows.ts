@@ -26,7 +26,7 @@ export function windowsOf(register: WindowRegister): PlannedWindow[] {
 
 function entriesOf({ at, period, plans }: WindowRegister): PlannedWindow[] {
   const planned = plans?.byHub.flatMap(({ windows }) => windows) ?? [];
-  // A period that no plan has comes from an older hub. It voids the plans even if it has only won a tie of stamps.
+  // A period that no plan has was stored without plans. It voids the plans even if it has only won a tie of stamps.
   const isPlanned = !period || planned.some((window) => isSamePeriod(window, period));
   return isPlanned ? planned : [{ ...period, isAbsolute: true, at, isEnded: false }];
 }
@@ -88,14 +88,14 @@ export function overwriteWindows(known: WindowRegister, window: Window, at: numb
   return writeWindows(known, [window], "", at, at);
 }
 
-/** Shows older hubs the window that matters at this time. */
+/** Sets `period` to the window that matters at this time. */
 export function advance(register: WindowRegister, now: Millis): WindowRegister {
   if (!register.plans) return register;
   const window = currentWindow(register, now);
   return { ...register, period: window ? { startsAt: window.startsAt, endsAt: window.endsAt } : null };
 }
 
-/** `later` is the higher of the two. A register without plans voids all earlier plans, as it does at an older hub. */
+/** `later` is the higher of the two. A register without plans voids all earlier plans. */
 export function mergeWindows(a: WindowRegister, b: WindowRegister, later: WindowRegister): WindowRegister {
   if (!a.plans && !b.plans) return later;
   const floor = Math.max(floorOf(a), floorOf(b));
@@ -109,7 +109,7 @@ function floorOf({ at, plans }: WindowRegister): number {
 
 /** Keeps one plan of each hub. A plan that another hub has taken over and emptied wins against its original. */
 function keepNewest(plans: readonly Plan[]): Plan[] {
-  // Among equal stamps the later period wins, as it does at older hubs.
+  // Among equal stamps the later period wins, as it does between registers without plans.
   const rankOf = ({ endsAt, startsAt }: Period): number[] =>
     [endsAt, startsAt].map((at) => Number.MAX_SAFE_INTEGER - at);
   const textOf = ({ hub, windows }: Plan): string =>

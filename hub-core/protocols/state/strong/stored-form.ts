@@ -31,9 +31,8 @@ const contents = struct({
 type StoredChange = Decoded<typeof contents>["changes"][number];
 
 /**
- * The history from before a skip. Version 0.2.0 has none, and must still compute the same results from this snapshot.
- * These changes are therefore stored under the revision `forgotten`, where it never reads them. A first change, of the
- * empty key, has their real revisions as its value.
+ * The history from before a skip. The snapshot's layout has no field for it, so these changes are stored under the
+ * revision `forgotten`. A first change, of the empty key, has their real revisions as its value.
  */
 interface BeforeSkip {
   readonly forgotten: number;
