@@ -108,6 +108,12 @@ test.each(["", "\n\n", "# nothing yet\n", "---\n"])("CONFIG-2: an empty file (%j
   expect(errorsOf(written)[0]?.message).toContain("the file is empty, expected a mapping of node");
 });
 
+test("CONFIG-5: a file of secrets that is given by mistake is not quoted", () => {
+  const errors = errorsOf("JWT_SECRET_KEY=hush\nMPREG_PEER_KEY=hush\n");
+  expect(errors[0]?.message).toContain("the file is a text, expected a mapping");
+  expect(JSON.stringify(errors)).not.toContain("hush");
+});
+
 test("CONFIG-20: a file of the other kind is one error that says what it is", () => {
   const node = "gossip: { fanout: 3 }\nnode: { id: a }\n";
   expect(parseFederationFile(node, {})).toMatchObject({
@@ -129,6 +135,7 @@ test("CONFIG-20: a file of the other kind is one error that says what it is", ()
 });
 
 test.each([
+  ["a non-breaking space", "node:\n  id: a\n  region:\u00A0r\n", 3, 3, "the invisible character U+00A0"],
   ["a tab", "node:\n  id: a\n\tregion: r\n", 3, 1, "Tabs are not allowed as indentation"],
   ["a variable in braces", "node: { id: $" + "{ID:-a} }\n", 1, 14, "needs quotes around it"],
   ["a duplicate key", "node: { id: a }\nnode: { id: b }\n", 2, 1, "this key appears twice"],
@@ -138,7 +145,6 @@ test.each([
 });
 
 test.each([
-  ["a non-breaking space", "node:\n  id: a\n  region:\u00A0r\n", 3],
   ["a Markdown fence", "```yaml\nnode: { id: a }\n```\n", 1],
   ["a typographic quote", "node: { id: “a, b”, region: “r: s” }\n", 1],
 ])("CONFIG-17: %s is refused with its line", (_, written, line) => {

@@ -13,6 +13,7 @@ import {
   Parser,
   type YAMLError,
 } from "yaml";
+import { characterName } from "../input/typed-value.ts";
 import { MAX_ERRORS } from "./config-error.ts";
 import { MAX_VALUES, offsetOf, type YamlFault } from "./yaml-structure.ts";
 
@@ -31,6 +32,8 @@ const MAX_TOKENS = 1_000_000;
 const MAX_DOCUMENTS = 100;
 /** A text is measured only when the parser gets past this offset. Most texts end or fail before it. */
 const BEGINNING = 16_384;
+/** Nobody would find such a character from the parser's message. */
+const INVISIBLE_IN_LINE = /^[^\n]{0,1000}?([^\S \t\r\n]|\p{Cf})/u;
 const VALUE_TOKEN = /scalar$|^alias$|^flow-\w+-start$/;
 
 /** Reads `!!omap` as the list that it is written as, because the library compares each of its keys with all others. */
@@ -113,7 +116,9 @@ function faultOf(error: YAMLError, text: string): YamlFault {
   if (isAtVariable(error, text))
     return { offset, reason: "inside { } or [ ], a value with a variable needs quotes around it" };
   // The parser quotes text after a colon, which may be a secret without its quotes.
-  return { offset, reason: error.message.replace(/: .*/s, "") };
+  const reason = error.message.replace(/: .*/s, "");
+  const [, invisible] = INVISIBLE_IN_LINE.exec(text.slice(text.lastIndexOf("\n", offset) + 1)) ?? [];
+  return { offset, reason: invisible ? `${reason}. The line has ${characterName(invisible)}` : reason };
 }
 
 function isEmpty(contents: unknown): boolean {
