@@ -631,9 +631,9 @@ test("ACTIVE-13: no failover returns to any former primary, and the outage says 
 test("an incident names the active cluster as remaining, although a split withholds its version", () => {
   const clusters = [cluster("a", "east", { version: "1" }), cluster("b", "east", { version: "2" })];
   start(ALONE, { clusters: [...clusters, cluster("c", "east", { version: "1" })] });
+  switchTo("b");
   const splits = { db: [{ version: "1", tags: [], share: 1 }] };
   Object.assign((world.hubs.get(at) as Hub).features.view.config.routing, { splits });
-  switchTo("b");
   failing.add("a").add("c");
   world.run(40_000);
   const [incident] = answerOf(hubs.ask(at, { kind: "incident-list", limit: 1 })).incidents;

@@ -121,9 +121,11 @@ function withRemaining(
   const hasErrors = lasting.some(
     (fault) => fault.kind === "errors" && fault.clusterId && fault.namespace === namespace && fault.name === name,
   );
-  const withheld = withheldIn(serving.catalog, serving.splits, { namespace, service: name });
+  // The active cluster gets the requests, whatever its version is.
+  const splits = isAutomatic === undefined ? serving.splits : {};
+  const withheld = withheldIn(serving.catalog, splits, { namespace, service: name });
   const remains = (cluster: ClusterView): boolean =>
-    serversOf({ ...serving, catalog: { clustersOffering: () => [cluster] } }, namespace, name)
+    serversOf({ ...serving, splits, catalog: { clustersOffering: () => [cluster] } }, namespace, name)
       .filter(({ isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isSick(cluster, name, serving.sick))
       .some(({ id, hold }) =>
         hold === "standby"
