@@ -1,19 +1,28 @@
-/** Divides the keys of a large group into the parts of a restore. It is the counterpart of `group-snapshot.ts`. */
+/** Divides the keys and proposals of a large group into the parts of a restore. It is the counterpart of `group-snapshot.ts`. */
 import { RESERVED } from "../hub-core/protocols/reserved-keys/keys.ts";
 import { mayUseReserve } from "../hub-core/protocols/state/strong/index.ts";
 import { byKey } from "./group-snapshot.ts";
 
-interface Key {
+interface Entry {
   readonly key: string;
+}
+
+interface Key extends Entry {
   readonly value: unknown;
 }
 
 /** A part ends with the key that exceeds this size. */
 const PART_CHARACTERS = 1_024 * 1_024;
 
-export function isLarge({ keys }: { readonly keys: readonly Key[] }): boolean {
+export function isLarge({
+  keys,
+  proposals = [],
+}: {
+  readonly keys: readonly Key[];
+  readonly proposals?: readonly Entry[] | undefined;
+}): boolean {
   let characters = 0;
-  return keys.some((key) => {
+  return [...keys, ...proposals].some((key) => {
     characters += sizeOf(key);
     return characters > PART_CHARACTERS;
   });
@@ -35,8 +44,17 @@ export function* rangesOf(all: readonly Key[]): Generator<{ keys: Key[]; part: o
     yield { keys: batch, part: { has: "values", after: previous.get((batch[0] as Key).key), last: batch.at(-1)?.key } };
 }
 
-function* batchesOf(keys: readonly Key[]): Generator<Key[]> {
-  let batch: Key[] = [];
+/** The ids come first, because withdrawing the other proposals makes room. */
+export function* proposalPartsOf<Proposal extends Entry & { readonly proposal_id: string }>(
+  all: readonly Proposal[],
+): Generator<{ proposals: Proposal[]; part: object }> {
+  yield { proposals: [], part: { has: "proposals", proposal_ids: all.map(({ proposal_id }) => proposal_id) } };
+  for (const proposals of batchesOf(all.filter((each) => !isDecision(each))))
+    yield { proposals, part: { has: "proposals" } };
+}
+
+function* batchesOf<T extends Entry>(keys: readonly T[]): Generator<T[]> {
+  let batch: T[] = [];
   let characters = 0;
   for (const key of keys) {
     batch.push(key);
@@ -49,10 +67,10 @@ function* batchesOf(keys: readonly Key[]): Generator<Key[]> {
 }
 
 /** These keys form the last part, because a decision may remove a region or limit the rate of writes. */
-export function isDecision({ key }: Key): boolean {
+export function isDecision({ key }: Entry): boolean {
   return key.startsWith(RESERVED);
 }
 
-function sizeOf(key: Key): number {
+function sizeOf(key: Entry): number {
   return JSON.stringify(key).length;
 }

@@ -11,8 +11,10 @@ export interface KeyUpdate {
   readonly is_leased?: true | undefined;
 }
 
-interface KeyPage {
+interface KeyPage<Proposal> {
   readonly updates: readonly KeyUpdate[];
+  /** Newest first. */
+  readonly proposals?: readonly Proposal[] | undefined;
   readonly revision: number;
   readonly next_cursor: string | null;
 }
@@ -39,12 +41,14 @@ interface Saved<Proposal> {
   proposals: Judged<Proposal>[];
 }
 
-export class GroupSnapshot {
+export class GroupSnapshot<Proposal extends Conditional> {
+  readonly #proposals: Proposal[] = [];
   readonly #keys = new Map<string, KeyUpdate>();
   #revision = 0;
 
   /** Returns the position of the next page, or null after the last. */
-  add({ updates, revision, next_cursor }: KeyPage): PagePosition | null {
+  add({ updates, proposals = [], revision, next_cursor }: KeyPage<Proposal>): PagePosition | null {
+    this.#proposals.push(...proposals);
     for (const update of updates) {
       if (update.value === undefined && !update.is_leased) this.#keys.delete(update.key);
       else this.#keys.set(update.key, update);
@@ -54,12 +58,12 @@ export class GroupSnapshot {
   }
 
   /** Returns the group's backup. Its checksum depends on the order of the fields, which is that of the API's schema. */
-  saved<Proposal extends Conditional, Rest extends { readonly taken_at: string }>(
+  saved<Rest extends { readonly taken_at: string }>(
     group: string,
-    { taken_at, proposals, ...others }: Rest & { readonly proposals: readonly Proposal[] },
-  ): Saved<Proposal> & Omit<Rest, "taken_at" | "proposals"> {
+    { taken_at, ...others }: Rest,
+  ): Saved<Proposal> & Omit<Rest, "taken_at"> {
     const kept = [...this.#keys.values()].filter(({ is_leased }) => !is_leased).sort(byKey);
-    const judged = proposals.map((proposal) => {
+    const judged = this.#proposals.toReversed().map((proposal) => {
       const { key, expect } = proposal;
       const is_met = expect?.version === (this.#keys.get(key)?.version ?? 0);
       return (expect ? { ...proposal, expect: { ...expect, is_met } } : proposal) as unknown as Judged<Proposal>;
@@ -71,7 +75,7 @@ export class GroupSnapshot {
       keys: kept.map(({ key, value }) => ({ key, value })),
       leased_keys: this.#keys.size - kept.length,
       proposals: judged,
-      ...(others as Omit<Rest, "taken_at" | "proposals">),
+      ...others,
     };
   }
 }

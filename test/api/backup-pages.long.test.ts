@@ -92,3 +92,36 @@ test("a large group is restored in small parts, which are all checked first and 
   expect((await restoreFrom(file, null, target)).groups).toMatchObject([{ keys: 18, written: 0 }]);
   expect(largest()).toBeLessThan(MOST_CHARACTERS);
 }, 30_000);
+
+async function propose(edge: Edge, key: string, value: unknown): Promise<void> {
+  const body = JSON.stringify({ kind: "ballot", key, value, timeout_ms: 86_400_000 });
+  expect((await edge.send("/api/consensus/proposals", { method: "POST", role: "admin", body })).ok).toBe(true);
+}
+
+test("pending proposals are backed up in small pages, and restored in small parts beyond the default limit", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "mpreg-backup-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const edge = await startEdge(Date.now());
+  for (let i = 0; i < 50; i++) await propose(edge, `large/${i}`, "x".repeat(60_000));
+  const old = await served(edge);
+  const taken = (await groupInPages(old.target, "global", await inOneCall(edge, []))) as BackupDocument;
+  const [group] = taken.groups as [BackupDocument["groups"][number]];
+  const large = group.proposals ?? [];
+  expect(large.map(({ key }) => key)).toEqual(Array.from({ length: 50 }, (_, i) => `large/${i}`));
+
+  const small = [...large, ...large].map((each, i) => ({ ...each, key: `small/${i}`, value: i }));
+  const proposals = [...large, ...small].map((each, i) => ({ ...each, proposal_id: `p${i}` }));
+  const groups = [{ ...group, proposals }];
+  const file = join(folder, "backup");
+  const writer = await BackupWriter.create(file, null);
+  await writer.add({ ...taken, version: 1, federation_groups: ["global"], groups, checksum: checksumOf(groups) }, true);
+  await writer.finish();
+  const fresh = await startEdge(Date.now());
+  await propose(fresh, "surplus", 1);
+  const { target, largest } = await served(fresh);
+  const restored = await restoreFrom(file, null, target, { replace: "everything", yes: true });
+  expect(restored.groups).toMatchObject([{ proposals: { entries: 150, written: 150, deleted: 1 } }]);
+  const keysIn = (all: typeof large = []): string[] => all.map(({ key }) => key).sort();
+  expect(keysIn((await inOneCall(fresh)).groups[0]?.proposals)).toEqual(keysIn(proposals));
+  expect(Math.max(old.largest(), largest())).toBeLessThan(MOST_CHARACTERS);
+}, 60_000);

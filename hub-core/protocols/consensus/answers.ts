@@ -5,6 +5,7 @@ import { inMillionths } from "../../base/voting/required-votes.ts";
 import type { KeyInGroup } from "../../base/wire/key-values.ts";
 import type { Command, Operation } from "../../base/wire/log.ts";
 import type { GroupState } from "./group-state.ts";
+import { MAX_PENDING } from "./limits.ts";
 import type { ConsensusAnswers, ConsensusRequest, ReadConsistency, WithConsistency } from "./requests.ts";
 
 export type WriteRequest = Extract<
@@ -82,7 +83,8 @@ export function operationOf(request: WriteRequest, naming: Naming): Operation {
         expect: request.expect ?? null,
         threshold: inMillionths(request.threshold ?? 0),
         timeoutMs: Math.round(request.timeoutMs ?? naming.proposalTimeoutMs),
-        maxPending: naming.maxProposals(request.key),
+        // The decision that has raised the limit may be restored later than the proposal.
+        maxPending: request.isRestored ? MAX_PENDING : naming.maxProposals(request.key),
       };
     case "proposal-vote":
       return {

@@ -1,11 +1,11 @@
 /** Backs up and restores the pending proposals of one group. */
 import { answered, type Reply } from "../../../../../hub-core/base/problem.ts";
 import type { DurationMs, GroupId, Json } from "../../../../../hub-core/base/types.ts";
-import type { AnswerTo } from "../../../../../hub-core/hub/index.ts";
+import type { AnswerTo, ReplyTo } from "../../../../../hub-core/hub/index.ts";
 import { agreementWithin, ask, type HubContext, membersHere, sendTo } from "../../../hub-client/index.ts";
 import { instead, writeHere } from "./reach.ts";
 import { withRetries, writeAll } from "./retries.ts";
-import type { GroupPage, ProposalBackup, RestoredProposals, RestoreOptions } from "./schemas.ts";
+import type { GroupBackup, PagedProposal, ProposalBackup, RestoredProposals, RestoreOptions } from "./schemas.ts";
 
 type Proposal = AnswerTo<"proposal-get">;
 
@@ -13,27 +13,33 @@ const PAGE = 1_000;
 /** A proposal with less time left would expire while it is being opened. */
 const LEAST_OPEN_MS: DurationMs = 1_000;
 
-/** Returns the group's proposals, newest first. */
-export async function proposalsOf(c: HubContext, group: GroupId, state?: "active"): Promise<Reply<Proposal[]>> {
+/** Returns about 1 MiB of the group's proposals, newest first. */
+export async function listProposals(
+  c: HubContext,
+  group: GroupId,
+  { state, cursor }: { readonly state?: "active"; readonly cursor: string | null },
+): Promise<ReplyTo<"proposal-list">> {
   // Hubs list proposals from their own replica. A linearizable read first brings that replica up to date.
   const caughtUp = await versionOf(c, group, "mpreg/");
   if (!caughtUp.ok) return caughtUp;
-  const all: Proposal[] = [];
-  for (let cursor: string | null = ""; cursor !== null;) {
-    const question = { kind: "proposal-list", group, limit: PAGE, ...(state && { state }) } as const;
-    const page: Reply<AnswerTo<"proposal-list">> = await ask(
-      c,
-      { ...question, ...(cursor !== "" && { cursor }) },
-      { to: membersHere(group) },
-    );
-    if (!page.ok) return page;
-    all.push(...page.value.proposals);
-    cursor = page.value.next_cursor;
-  }
-  return answered(all);
+  const page = { limit: PAGE, ...(state && { state }), ...(cursor !== null && { cursor }) };
+  return ask(c, { kind: "proposal-list", group, ...page }, { to: membersHere(group) });
 }
 
-export function proposalBackup(proposal: Proposal): NonNullable<GroupPage["rest"]>["proposals"][number] {
+/** Keeps no values, because those of a full group would not fit beside the hubs. */
+async function statesOf(c: HubContext, group: GroupId): Promise<Reply<Map<string, Proposal["state"]>>> {
+  const states = new Map<string, Proposal["state"]>();
+  let cursor: string | null = null;
+  do {
+    const page: ReplyTo<"proposal-list"> = await listProposals(c, group, { cursor });
+    if (!page.ok) return page;
+    for (const { proposal_id, state } of page.value.proposals) states.set(proposal_id, state);
+    cursor = page.value.next_cursor;
+  } while (cursor !== null);
+  return answered(states);
+}
+
+export function proposalBackup(proposal: Proposal): PagedProposal {
   const { proposal_id, kind, key, value, expect, threshold, expires_at, voters, votes } = proposal;
   return {
     proposal_id,
@@ -52,18 +58,19 @@ export function proposalBackup(proposal: Proposal): NonNullable<GroupPage["rest"
 /** Opens the proposals that have not ended. Call it after the keys are restored, because conditions refer to them. */
 export async function restoreProposals(
   c: HubContext,
-  group: GroupId,
-  saved: readonly ProposalBackup[],
+  { group, proposals: saved = [], part }: GroupBackup,
   { replace, check }: RestoreOptions,
 ): Promise<Reply<RestoredProposals>> {
-  const present = await proposalsOf(c, group);
+  const present = await statesOf(c, group);
   if (!present.ok) return present;
-  const states = new Map(present.value.map(({ proposal_id, state }) => [proposal_id, state]));
+  const states = present.value;
   const isOpen = ({ proposal_id, expires_at }: ProposalBackup): boolean =>
     (states.get(proposal_id) ?? "pending") === "pending" && Date.parse(expires_at) > Date.now() + LEAST_OPEN_MS;
   const open = saved.filter(isOpen);
-  const wanted = new Set(saved.map(({ proposal_id }) => proposal_id));
-  const surplus = [...states].flatMap(([id, state]) => (replace && state === "pending" && !wanted.has(id) ? [id] : []));
+  // Only one part of a large group knows all of its proposals.
+  const ids = part ? part.proposal_ids : saved.map(({ proposal_id }) => proposal_id);
+  const wanted = new Set(replace && ids ? ids : states.keys());
+  const surplus = [...states].flatMap(([id, state]) => (state === "pending" && !wanted.has(id) ? [id] : []));
   const counts = {
     entries: saved.length,
     written: open.filter(({ proposal_id }) => !states.has(proposal_id)).length,

@@ -82,7 +82,7 @@ async function restoreGroup(
   const note = options.check ? answered(null) : await audited(c, "restore", saved.group);
   const keys = note.ok ? await restoreKeys(c, saved, options) : note;
   if (!keys.ok || !saved.proposals) return keys;
-  const proposals = await restoreProposals(c, saved.group, saved.proposals, options);
+  const proposals = await restoreProposals(c, saved, options);
   if (!proposals.ok) return proposals;
   const restored = { ...keys.value, proposals: proposals.value };
   if (!saved.declarations || saved.group !== GLOBAL_GROUP) return answered(restored);

@@ -64,12 +64,16 @@ const markSchema = z
 
 const partSchema = z
   .object({
-    has: z.enum(["names", "values", "decisions"]).openapi({
+    has: z.enum(["names", "values", "proposals", "decisions"]).openapi({
       description:
-        "`names` lists all keys of a range, whose values are ignored. `values` has some keys to write. `decisions` has all keys under `mpreg/`, which the others leave out",
+        "`names` lists all keys of a range, whose values are ignored. `values` has some keys to write. `proposals` has some proposals and no keys. `decisions` has all keys and proposals under `mpreg/`, which the others leave out",
     }),
     after: z.string().optional().openapi({ description: "The range begins after this key. Default: at the first" }),
     last: z.string().optional().openapi({ description: "The range ends with this key. Default: with the last" }),
+    proposal_ids: z
+      .array(idSchema)
+      .optional()
+      .openapi({ description: "The proposals of all parts. Only a part with this list withdraws others" }),
   })
   .openapi({ description: "In a restore, marks a part of a large group. It needs `version` 3" });
 
@@ -132,12 +136,15 @@ export const groupPageSchema = z
         }),
       )
       .openapi({ description: "Each replaces the earlier ones of its key. Save only the keys that have a value" }),
+    proposals: z
+      .array(proposalBackupSchema.extend({ expect: z.object({ version: z.int().min(0) }).optional() }))
+      .optional()
+      .openapi({ description: "The next pending proposals, newest first. They follow the keys" }),
     revision: z.int().openapi({ description: "All keys so far have their values of this revision" }),
     next_cursor: z.string().nullable(),
     rest: groupBackupSchema
       .pick({ taken_at: true, declarations: true, canaries: true })
       .extend({
-        proposals: z.array(proposalBackupSchema.extend({ expect: z.object({ version: z.int().min(0) }).optional() })),
         log_ends: z.record(z.string(), z.int().min(0)),
       })
       .optional()
@@ -145,6 +152,7 @@ export const groupPageSchema = z
   })
   .openapi("GroupPage");
 export type GroupPage = z.output<typeof groupPageSchema>;
+export type PagedProposal = NonNullable<GroupPage["proposals"]>[number];
 
 // A page's checksum depends on the order of the fields, which must therefore be that of a cluster's answer.
 const { interval_ms: _interval, timeout_ms: _timeout, ...checkOptions } = checkFields;

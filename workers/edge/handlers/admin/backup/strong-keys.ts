@@ -39,6 +39,8 @@ export async function restoreKeys(
 ): Promise<Reply<RestoredGroup>> {
   const from = restorableFrom(backup.revision);
   if (Date.now() < from && !ignoreClock) return aheadOfClock(backup.group, from);
+  if (backup.part?.has === "proposals")
+    return answered({ group: backup.group, revision: backup.revision, keys: 0, written: 0, deleted: 0 });
   const plan = await planFor(c, backup, replace, feature);
   if (!plan.ok) return plan;
   const own = feature?.keyWrites(c, backup) ?? answered([]);

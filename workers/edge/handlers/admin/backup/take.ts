@@ -11,7 +11,7 @@ import { GroupSnapshot, type PagePosition } from "../../../../../lib/group-snaps
 import { jsonBytes, MAX_BACKUP_BYTES } from "../../../filters/http/index.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { changesBetween, listKeys, updateOf } from "./key-pages.ts";
-import { proposalBackup, proposalsOf } from "./proposals.ts";
+import { listProposals, proposalBackup } from "./proposals.ts";
 import { askElsewhere, audited, failedRegions, isHere } from "./reach.ts";
 import { withRetries } from "./retries.ts";
 import {
@@ -23,6 +23,7 @@ import {
   FORMAT,
   type GroupBackup,
   type GroupPage,
+  type PagedProposal,
   SECTION_NAMES,
 } from "./schemas.ts";
 import { SECTIONS } from "./section-list.ts";
@@ -106,7 +107,7 @@ async function takeGroup(
   }
   const note = await audited(c, "backup", group);
   if (!note.ok) return note;
-  const snapshot = new GroupSnapshot();
+  const snapshot = new GroupSnapshot<PagedProposal>();
   for (let position: PagePosition | null = {}; ;) {
     const page = await readPage(c, { group, ...position }, feature);
     if (!page.ok) return page;
@@ -141,26 +142,40 @@ async function readPage(
   { group, cursor, since }: AskedPage,
   feature?: BackupPart,
 ): Promise<Reply<GroupPage>> {
-  const listed = await listKeys(c, group, { after: cursor });
-  if (!listed.ok) return listed;
-  const { keys, revision: listedAt, next_cursor } = listed.value;
-  // The keys are brought up to date after the proposals, so that they have the value of one that commits in between.
-  const pending = next_cursor === null ? await proposalsOf(c, group, "active") : null;
+  const proposalsAfter = cursorIn(cursor, "proposals");
+  const listed = proposalsAfter === null ? await listKeys(c, group, { after: cursorIn(cursor, "keys") }) : null;
+  if (listed && !listed.ok) return listed;
+  const { keys = [], revision: listedAt = 0, next_cursor: keysAfter = null } = listed?.value ?? {};
+  const pending =
+    keysAfter === null ? await listProposals(c, group, { state: "active", cursor: proposalsAfter }) : null;
   if (pending && !pending.ok) return pending;
-  const latest = pending ? await listKeys(c, group, { prefix: RESERVED, limit: 1 }) : listed;
-  if (!latest.ok) return latest;
-  const changed = await changesBetween(c, group, since ?? listedAt, latest.value.revision);
+  // The keys are brought up to date after the proposals, so that they have the value of one that commits in between.
+  const latest = pending && (await listKeys(c, group, { prefix: RESERVED, limit: 1 }));
+  if (latest && !latest.ok) return latest;
+  const changed = await changesBetween(c, group, since ?? listedAt, latest?.value.revision ?? listedAt);
   if (!changed.ok) return changed;
   const { updates, revision } = changed.value;
-  const page = { updates: [...keys.map(updateOf), ...updates], revision, next_cursor };
-  if (!pending) return answered(page);
+  const next_cursor = pending ? cursorOf("proposals", pending.value.next_cursor) : cursorOf("keys", keysAfter);
+  const proposals = pending?.value.proposals.map(proposalBackup);
+  const page = { updates: [...keys.map(updateOf), ...updates], ...(proposals && { proposals }), revision, next_cursor };
+  if (next_cursor !== null) return answered(page);
   const added = group === GLOBAL_GROUP ? await feature?.take(c) : undefined;
   if (added && !added.ok) return added;
   const ends = await withRetries(() => endsHere(c));
   if (!ends.ok) return ends;
-  const proposals = pending.value.toReversed().map(proposalBackup);
-  const rest = { taken_at: new Date().toISOString(), proposals, ...added?.value, log_ends: ends.value };
+  const rest = { taken_at: new Date().toISOString(), ...added?.value, log_ends: ends.value };
   return answered({ ...page, rest });
+}
+
+/** The pages of a group list its keys first, and then its proposals. */
+type Listing = "keys" | "proposals";
+
+function cursorOf(listing: Listing, after: string | null): string | null {
+  return after === null ? null : `${listing}:${after}`;
+}
+
+function cursorIn(cursor: string | undefined, listing: Listing): string | null {
+  return cursor?.startsWith(`${listing}:`) ? cursor.slice(listing.length + 1) : null;
 }
 
 function tooLarge(groups: readonly GroupId[]): Reply<never> {
