@@ -324,8 +324,6 @@ export class Failover {
       if (authorization !== undefined) {
         headers = new Headers(headers);
         headers.set(tokenHeader, authorization);
-        // Edges of 0.3.0 know only this header. No edge passes a token of its federation on to a service.
-        if (!headers.has("authorization")) headers.set("authorization", authorization);
       }
       // A session that fell silent has moved the preference to the next edge.
       const used = options.only ?? (session ? this.#preferred() : edge);

@@ -160,11 +160,9 @@ test("CLIENT-7: a refusal throws until an edge accepts the caller, also during a
   await expect(mpreg.state.flag("..", 0)).rejects.toThrow("cannot be a key");
 });
 
-test("an edge of 0.4.0 gets stale reads, and a replica with an older version is ignored", async () => {
-  let stale: Reply = problem(404, "key_unknown");
-  const { visit } = edgeWith((url) =>
-    (url.endsWith("/api/state/a/k?consistency=stale") ? stale : problem(404, "not_found"))(url),
-  );
+test("a replica with an older version is ignored", async () => {
+  let stale: Reply = () => Response.json({ exists: false, value: null });
+  const { visit } = edgeWith((url) => stale(url));
   const seen = [(await visit())[0]];
   for (const version of [7, 5, 8]) {
     stale = () => Response.json({ value: version, version });
@@ -229,7 +227,7 @@ test("CLIENT-8: visits ask for a flag once a second, and only after a call has u
 });
 
 test.each<[string, (proof: string) => string | null, number]>([
-  ["an edge of 0.5.0", () => null, 0],
+  ["an edge that carries no flags", () => null, 0],
   ["a cluster's header behind such an edge", () => `guess ${bodyOf("forged")}`, 0],
   ["an edge that leaves the flag out", (proof) => proof, 0],
   ["a slow cluster", (proof) => `${proof} ${bodyOf("late")}`, 900],

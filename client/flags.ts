@@ -44,7 +44,6 @@ const OUTAGE_MS = 30_000;
 /** Longer than an edge without a copy waits for hubs. The first call waits this long, because a fallback may be wrong. */
 const ATTEMPT_MS = 5_000;
 
-/** The body of a flag, or that of a key from an older edge. */
 interface Body {
   readonly exists?: boolean;
   readonly value?: unknown;
@@ -142,7 +141,7 @@ async function carry(wanted: Map<string, Flag>, visit: Parameters<FlagCarrier>[0
   for (const flag of flags) flag.namedAt = sentAt;
   const response = await visit(note);
   const [repeated, ...bodies] = response.headers.get(FLAGS_HEADER)?.split(" ") ?? [];
-  // An edge of 0.5.0 passes on such a header of a cluster.
+  // Only the edge knows the proof, so a header without it is a cluster's.
   if (repeated === proof) response.headers.delete(FLAGS_HEADER);
   // The edge has read the flags at some time during the visit. After a long one, they would seem newer than later reads.
   const isUsable = repeated === proof && steadyNow() - sentAt < WAIT_MS;
@@ -196,10 +195,7 @@ function renew(flag: Flag, ask: () => Promise<Answer>, key: string): void {
 }
 
 async function send(edges: Failover, name: string): Promise<Answer> {
-  const get = async (path: string): Promise<Answer> => answerOf(await edges.send(path, {}, { withinMs: ATTEMPT_MS }));
-  const answer = await get(`/api/flags/${name}`);
-  // Edges of 0.4.0 lack that route.
-  return answer.status === 404 ? get(`/api/state/${name}?consistency=stale`) : answer;
+  return answerOf(await edges.send(`/api/flags/${name}`, {}, { withinMs: ATTEMPT_MS }));
 }
 
 /** Throws for an answer that shows an outage. */
@@ -211,17 +207,17 @@ function receive(flag: Flag, answer: Answer, sentAt: number): void {
       Object.assign(flag, { known: undefined, refusal: problem, failedAt: -Infinity });
       return;
     }
-    if (problem.code !== "key_unknown") throw new ProblemError(problem);
+    throw new ProblemError(problem);
   }
   const { data_age_ms: ageMs, version, value, exists } = JSON.parse(answer.text) as Body;
-  if (answer.status === 200 && value === undefined) throw new ProblemError(problemIn(answer));
+  if (value === undefined) throw new ProblemError(problemIn(answer));
   const known: Known = {
     ...answer,
     earliest: sentAt - (ageMs ?? 0),
     latest: now - (ageMs ?? 0),
     isFromCopy: typeof ageMs === "number",
     version: typeof version === "number" ? version : undefined,
-    exists: answer.status === 200 && exists !== false,
+    exists: exists !== false,
   };
   if (!flag.known || isNewer(known, flag.known)) flag.known = known;
   flag.refusal = undefined;

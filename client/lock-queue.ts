@@ -166,7 +166,7 @@ class Waiter {
     this.#obstacle = obstacle;
   }
 
-  /** It also polls, because a token may not be allowed to watch, and a watch at a hub of 0.2.0 can stall silently. */
+  /** It also polls, because a token may not be allowed to watch, and to notice that its own place in the queue is gone. */
   #untilChanged({ key, version, revision }: Read): Promise<void> {
     return scoped(this.#stop.signal, ({ signal }) => {
       const poll = async (everyMs: number): Promise<void> => {

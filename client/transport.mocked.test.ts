@@ -61,7 +61,7 @@ test("a watch avoids the open session if the edge asks for that", async () => {
   expect([await send("/api/watch"), socket.messages]).toEqual(["http", []]);
 });
 
-test("an older edge receives no upgrade, and one that refuses it is asked again only after a delay", async () => {
+test("an edge that offers no sessions receives no upgrade, and one that refuses it is asked again only after a delay", async () => {
   await warmedUp({ advertises: false });
   expect(openSocket).not.toHaveBeenCalled();
   const { send } = await warmedUp({ accepts: false });

@@ -167,12 +167,6 @@ export class WatchCursor {
   }
 
   *#takeRecord(entry: Entry, id: string | null): Generator<Change> {
-    // An edge of version 0.3 ignores `service`.
-    if (entry.kind === "clusters" && entry.type === "put" && !offers(entry, this.#o.service)) {
-      const deleted = { type: "delete", cluster_id: entry.cluster_id, kind: "clusters" } as const;
-      if (this.#version !== BEGINNING && this.#learn(deleted)) yield deleted;
-      return;
-    }
     this.#missing?.get(entry.kind)?.delete(nameOf(entry));
     const isUnwanted = this.#version === BEGINNING && id === null && !this.#hasCatalog && !this.#owesComplete;
     if (this.#learn(entry) && !isUnwanted) yield entry;
@@ -236,10 +230,6 @@ export class WatchCursor {
     this.#revision = String(revisions[0]);
     this.#listing = { keys, until: Math.max(...revisions) };
   }
-}
-
-function offers({ services }: Put, service: string | undefined): boolean {
-  return service === undefined || (services as { readonly name: string }[]).some(({ name }) => name === service);
 }
 
 function nameOf(entry: Entry): string {

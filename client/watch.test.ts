@@ -111,15 +111,6 @@ test("WATCH-2: a saved position is given up only if no edge has its changes", as
   expect(await transcript(watched, [[gone(), gone()], [gone()]])).toContain("compacted");
 });
 
-test("a watch of a service leaves out the other clusters that an older edge sends", async () => {
-  const offer = (cluster_id: string, name: string, id?: string): string =>
-    block("clusters", { type: "put", cluster_id, services: [{ name }] }, id);
-  const snapshot = offer("a", "web") + offer("b", "db") + block("complete", {}, "1@h");
-  const changes = offer("c", "db", "2@h") + offer("a", "db", "3@h") + offer("b", "web", "4@h");
-  const lines = await transcript({ kinds: ["clusters"], service: "web", since: "0" }, [[snapshot + changes]]);
-  expect(lines).toEqual(["edge 0 since 0", "put a", "complete", "current", "delete a", "put b"]);
-});
-
 test("a watch takes a region's id as its scope, like the methods for keys", async () => {
   const scopes: (string | null)[] = [];
   const send: Edges["send"] = async (path) => {

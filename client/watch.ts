@@ -20,7 +20,7 @@ export interface WatchOptions extends Watched {
   readonly onCurrent?: (isCurrent: boolean) => void;
   /** Called with the reason when the stream breaks, or its edge is cut off. The watch continues by itself. */
   readonly interrupted?: (reason: string) => void;
-  /** Reconnect after this long without data. Default: 12 s, or 45 s at an edge of version 0.2. */
+  /** Reconnect after this long without data. Default: 12 s. */
   readonly silenceMs?: number;
 }
 
@@ -30,8 +30,6 @@ type Sender = Pick<Failover, "send"> & Partial<Pick<Failover, "count" | "edgeOf"
 const AGAIN_MS = 1_000;
 const SEARCH_AGAIN_MS = 5_000;
 const SILENCE_MS = 12_000;
-/** Edges that report no status send a keep-alive only every 15 s. */
-const OLD_SILENCE_MS = 45_000;
 
 /**
  * Yields changes until `signal` is aborted. Throws `ProblemError` if an edge rejects the watch, and `UnreachableError`
@@ -119,10 +117,10 @@ class Watch {
 
   async *#read(stream: ReadableStream<Uint8Array>, connection: AbortController): AsyncGenerator<Change, void> {
     const cursor = this.#cursor;
-    // A stream begins with its status. An older edge has none, and counts as current while it is connected.
+    // A stream begins with its status.
     let status: WatchStatus | null = null;
     let search: AbortController | null = null;
-    const silenceMs = (): number => this.#o.silenceMs ?? (status ? SILENCE_MS : OLD_SILENCE_MS);
+    const silenceMs = (): number => this.#o.silenceMs ?? SILENCE_MS;
     try {
       for await (const { id, event, data } of events(chunksOf(stream, silenceMs))) {
         const body: unknown = data === null ? null : readJson(data, this.#exactNumber);
@@ -130,7 +128,7 @@ class Watch {
         if (event === "status") status = body as WatchStatus;
         else yield* cursor.take(id, event, body);
         if (status?.current && cursor.isComplete) yield* cursor.endCatalog();
-        this.#report((status?.current ?? true) && cursor.isComplete);
+        this.#report(status?.current === true && cursor.isComplete);
         if (status?.reason !== "cut_off") {
           search?.abort();
           search = null;

@@ -149,9 +149,7 @@ export function typeChange(before: unknown, after: unknown): string | null {
   if (meant === undefined)
     return `holds ${from === to ? `the text ${before}` : from}, and would hold ${from === to ? "another text" : to}, which an if counts as ${after !== ""}`;
   if (from === to) return null;
-  const caveat = meant
-    ? ""
-    : ". Only state.flag of 0.6.0 or later reads it as false, and any other if counts it as true";
+  const caveat = meant ? "" : ". Only state.flag reads it as false, and any other if counts it as true";
   return `holds ${from}, and would hold ${to}${caveat}`;
 }
 

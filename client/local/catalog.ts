@@ -26,7 +26,7 @@ export class LocalCatalog {
   /** The last complete catalog, for the services that this partial one lacks. */
   readonly #complete: LocalCatalog | null;
   readonly #router: Router;
-  /** Keeps the caller on one side of a split if the edge does not know its address, as on a node of an older version. */
+  /** Keeps the caller on one side of a split if the edge does not know its address. */
   readonly #ownName: string;
   readonly #services: ReadonlySet<string>;
   /** Null for a place that the edge does not know. */

@@ -185,7 +185,7 @@ test("the incomplete catalog of a restarted hub does not replace the copy", asyn
   expect(await router.route(API)).toMatchObject({ ...LOCAL, data_age_ms: 10_000 });
 });
 
-test("an edge of an older build decides everything, and the caller is notified once", async () => {
+test("an edge that refuses slices decides everything, and the caller is notified once", async () => {
   edge.sliceStatus = 404;
   const onStatus = vi.fn();
   const mpreg = await client({ onStatus });

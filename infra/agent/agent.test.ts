@@ -45,7 +45,7 @@ test.each([
   };
   vi.spyOn(HubSocket, "open").mockResolvedValue({ ask, close: () => null } as unknown as HubSocket);
   vi.spyOn(Standby.prototype, "observe").mockImplementation(async () => {
-    const cluster = { hub_id: "h", state: "passing", registration: 3 };
+    const cluster = { hub_id: "h", state: "passing", registration: 3, instance_draining: false, cause: null };
     return { type: "observed", askedAt: Date.now(), at: Date.now(), cluster, isLeaving: true, newerStandbys: 1 };
   });
   const stop = new AbortController();

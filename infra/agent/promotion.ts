@@ -97,7 +97,6 @@ export class Promotions implements AgentPart {
     const now = steadyNow();
     if (!this.#commandOf(service) || now - (this.#readyAt.get(service) ?? -Infinity) < RETRY_MS) return;
     this.#readyAt.set(service, now);
-    // Hubs of an earlier release refuse the report, and do not wait for it.
     this.#send(this.#edges, service, { cluster_id: to, epoch, attempt: 0, error: null }).catch(() => null);
   }
 

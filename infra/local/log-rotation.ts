@@ -27,7 +27,7 @@ export function rotateLogs(directory: string, fullBytes = FULL_BYTES): void {
     const file = join(directory, name);
     const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
     if (size < fullBytes) continue;
-    // A log of an earlier version can have any size, so only its end is kept.
+    // A log can grow to any size between two rotations, so only its end is kept.
     const from = Math.max(0, size - 2 * fullBytes);
     const lines = takeFrom(file, from);
     writeFileSync(`${file}.1`, from === 0 ? lines : lines.subarray(lines.indexOf("\n") + 1), { mode: 0o600 });

@@ -21,7 +21,7 @@ const version: Parameter<string> = {
   schema: { type: "string", maxLength: MAX_VERSION_LENGTH },
   read(given) {
     if (given.length > MAX_VERSION_LENGTH) return new Fault(`at most ${MAX_VERSION_LENGTH} characters`);
-    // An empty range matches every version, as in npm. Older hubs understand only `*`.
+    // An empty range matches every version, as in npm.
     const range = given.trim() === "" ? "*" : given;
     return versionMatcher(range) ? range : new Fault(VERSION_FORM);
   },

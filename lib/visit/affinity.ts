@@ -1,7 +1,7 @@
 /**
  * The cookie that keeps a visitor on one cluster of a service. Its value consists of two signatures, of the cluster's id
  * and of the endpoint. It reveals neither, and reading it is a look-up instead of a cryptographic operation. A third
- * signature follows, which 0.1.0 ignores. It covers only the server's address, so that it outlasts a rename.
+ * signature follows. It covers only the server's address, so that it outlasts a rename.
  */
 import { standingOf, usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
 import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";

@@ -243,14 +243,13 @@ export class VisitChoice implements Choice {
   /** Chooses one of the next two endpoints by their shares. A backup is no match for a peer with a higher priority. */
   #spread(others: readonly Target[]): Target | undefined {
     const kind = kindOf(this.#context.visit);
-    const now = Date.now();
     const rankOf = ({ score = Infinity }: Target): number => rankIn(score);
     const hosts = others
       .filter((each) => !isDoubted(this.#cautionOf(each)))
       .filter((each, at, [best]) => at < 2 && rankOf(each) <= rankOf(best as Target));
     const [first = 0, second = 0] = hosts.map((each) => {
       const caution = this.#cautionOf(each);
-      return caution ? shareOf(caution, kind, now) : 1;
+      return caution ? shareOf(caution, kind) : 1;
     });
     return hosts[(this.#steadyDraw("spread") ?? Math.random()) * (first + second) <= first ? 0 : 1];
   }
@@ -259,7 +258,7 @@ export class VisitChoice implements Choice {
     const caution = this.#cautionOf(target);
     if (!caution) return true;
     if (isDoubted(caution) && !mayTry) return false;
-    const share = shareOf(caution, kindOf(this.#context.visit), Date.now());
+    const share = shareOf(caution, kindOf(this.#context.visit));
     // Trials must not always hit the same visitors.
     const draw = isDoubted(caution) ? null : this.#steadyDraw(caution.url);
     if (draw !== null) return draw < share;

@@ -10,7 +10,6 @@ import {
   type EndpointName,
   type Findings,
   isWrite,
-  RETURN_MS,
   SUSPICION_MS,
 } from "../../hub-core/services/traffic/samples.ts";
 import { type Target, type Weighted, withSiblings } from "../proxy/candidates.ts";
@@ -19,9 +18,6 @@ import { isSameEndpoint } from "../proxy/outliers.ts";
 
 export type Cautioned = Target & Caution;
 type ServiceName = Pick<EndpointName, "namespace" | "service">;
-
-/** A hub of 0.5.0 states no shares. Its doubted endpoints get these, so that they can show their recovery. */
-const WITHOUT_SHARES = { share: 0.03, trials: 0.25 };
 
 export class Endpoints {
   readonly cautioned: Cautioned[] = [];
@@ -87,20 +83,17 @@ export class Endpoints {
 
 /** The endpoint is suspect or ejected and has not recovered, so that each of its requests is a trial. */
 export function isDoubted(caution: Caution | undefined): boolean {
-  const isRelieved = caution?.share !== undefined && caution.trials === undefined;
-  return (caution?.state === "suspect" || caution?.state === "ejected") && !isRelieved;
+  return (caution?.state === "suspect" || caution?.state === "ejected") && caution.trials !== undefined;
 }
 
 /** The share of the new visitors' requests of this kind that the endpoint gets. */
-export function shareOf(caution: Caution, kind: number, now: Millis): number {
-  const { state, kinds, share, changedAt } = caution;
-  if (state === "failing") return 1;
-  if (state === "returning") return share ?? Math.abs(now - changedAt) / RETURN_MS;
+export function shareOf(caution: Caution, kind: number): number {
+  const { kinds, share = 1 } = caution;
   const failsOnlyWrites = kinds.length > 0 && kinds.every(isWrite);
-  return failsOnlyWrites && isDoubted(caution) && !isWrite(kind) ? 0 : (share ?? WITHOUT_SHARES.share);
+  return failsOnlyWrites && isDoubted(caution) && !isWrite(kind) ? 0 : share;
 }
 
 /** The share of the repeatable reads that test the endpoint. */
 export function trialsOf(caution: Caution): number {
-  return isDoubted(caution) ? (caution.trials ?? WITHOUT_SHARES.trials) : 0;
+  return isDoubted(caution) ? (caution.trials ?? 0) : 0;
 }

@@ -161,7 +161,7 @@ test("the index of the catalog increases with every change", async () => {
   expect(String(last).length).toBeLessThanOrEqual(14);
 });
 
-test("the list of services gets a new index for a new instance, and accepts the long indexes of earlier builds", async () => {
+test("the list of services gets a new index for a new instance, and accepts indexes of 15 digits", async () => {
   const register = (ID: string): Promise<unknown> => send(REGISTER, { ID, Name: "web", Address: "a.test" });
   await register("1");
   const { index } = await send("GET /v1/catalog/services");

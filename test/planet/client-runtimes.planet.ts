@@ -1,4 +1,4 @@
-/** The client in each runtime, against the hubs and the command of 0.2.0. */
+/** The client in each runtime, against the hubs and the command of the previous release. */
 import { execFile, spawnSync } from "node:child_process";
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -9,16 +9,16 @@ import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type ConnectOptions, connect } from "../../client/index.ts";
 import { startBrowser } from "../console/browser.ts";
+import { PREVIOUS_RELEASE } from "../released/previous-release.ts";
 import { checkOut } from "./check-out.ts";
 import { LocalPlanet } from "./local-planet.ts";
 import { PATIENCE_MS } from "./questions.ts";
 import { listen } from "./site-lab.ts";
 
-const RELEASE = "90134e17";
 const EXPECTED = { seen: [2, 3, 4, 5, 6, 7, 8, 9], leader: "me", left: [], isCurrent: true };
 
-describe.runIf(spawnSync("git", ["cat-file", "-e", RELEASE], { cwd: import.meta.dirname }).status === 0)(
-  "with 0.2.0",
+describe.runIf(spawnSync("git", ["cat-file", "-e", PREVIOUS_RELEASE], { cwd: import.meta.dirname }).status === 0)(
+  "with the previous release",
   () => {
     let released: string;
     let planet: LocalPlanet;
@@ -28,7 +28,7 @@ describe.runIf(spawnSync("git", ["cat-file", "-e", RELEASE], { cwd: import.meta.
       `(() => { ${bundle}; return program.tour(${JSON.stringify(options)}, "${id}"); })()`;
 
     beforeAll(async () => {
-      released = checkOut(RELEASE);
+      released = checkOut(PREVIOUS_RELEASE);
       const topology = join(released, "test/planet/one-region.yaml");
       appendFileSync(topology, 'security: { cors: { allowed_origins: ["*"] } }\n');
       planet = (await LocalPlanet.at(topology)).runBy(join(released, "infra/bin/mpreg.js"));

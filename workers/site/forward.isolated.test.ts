@@ -204,7 +204,7 @@ describe("a slow read", () => {
     expect(await world.read("/", { cookie: "theme=dark; sessionid=1" })).toBe(expected);
   });
 
-  test("it sends no probe beside a hub of 0.5.0, which could not stop the hedges of an overload", async () => {
+  test("it sends no probe while no hub judges the service, because none could stop the hedges of an overload", async () => {
     const world = new World({ timeout_ms: 30_000 });
     world.put("b", { at: FAR });
     world.hubsDo(async (request) =>

@@ -47,7 +47,7 @@ export class LocalServices {
     return this.#nodeChecks;
   }
 
-  /** A file of its own, because earlier builds expect only services in theirs. */
+  /** The node's own checks have a file beside that of the services. */
   get #nodeFile(): string {
     return `${this.#o.file}.node`;
   }

@@ -126,7 +126,7 @@ export class Publisher {
     if (wanted !== this.#registered && !this.#standby && (await this.#holdsService())) this.#instance = STARTING;
     try {
       const response = await this.#send("publish", JSON.stringify(wanted));
-      const { hub_id, registration } = (await response.json()) as { hub_id: string; registration?: number };
+      const { hub_id, registration } = (await response.json()) as { hub_id: string; registration: number };
       this.#hubId = hub_id;
       this.#advance({ type: "accepted", registration });
     } catch (error) {
@@ -203,7 +203,7 @@ export class Publisher {
       ?.ask("register", { cluster, registration: identityOf(this.#instance) })
       .catch(() => null);
     if (answer && answer.status < 300)
-      this.#advance({ type: "accepted", registration: answer.body?.registration as number | undefined });
+      this.#advance({ type: "accepted", registration: answer.body?.registration as number });
     // The hub closes the socket when an operator removes the cluster, or another agent registers it.
     socket?.ended.addEventListener("abort", () => this.#socket === socket && this.#schedule(Math.random() * RETRY_MS));
     return socket;

@@ -63,8 +63,6 @@ export class ConsulServer implements AgentPart {
   readonly #holds = new StaleCache(async (name): Promise<readonly Hold[]> => {
     const response = await this.#upstream.send(`/v1/mpreg/holds/${encodeURIComponent(name)}`, {});
     const text = await response.text();
-    // An edge of 0.4.0 lacks this endpoint.
-    if (response.status === 501) return [];
     if (!response.ok) throw new ConsulError(response.status, text);
     return JSON.parse(text);
   });

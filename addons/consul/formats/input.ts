@@ -112,7 +112,8 @@ export function blockingOf(query: URLSearchParams): Blocking {
   const waitMs = durationMs(query.get("wait") ?? "");
   if (Number.isNaN(waitMs)) throw new ConsulError(400, "Invalid wait time: expected a duration such as 30s or 5m");
   const given = query.get("index") || "0";
-  // Lua rounds an index of 15 digits, as earlier builds gave them. Such a client gets the current answer and a new index.
+  // Lua rounds an index of 15 digits or more, which a client may have kept from elsewhere.
+  // Such a client gets the current answer and a new index.
   const index = /^\d(\.\d+)?e\+\d+$/.test(given) ? 0 : Number(uint64(given, "index"));
   return { index, waitMs: index === 0 ? 0 : Math.min(waitMs || DEFAULT_WAIT_MS, LONGEST_WAIT_MS) };
 }

@@ -18,7 +18,7 @@ export const NODE_HEADER = "x-mpreg-consul-node";
 export const AGENT_SESSION_MS: DurationMs = 30_000;
 /**
  * An agent adds this parameter when it creates a session or renews one by itself. An edge answers such a renewal with
- * `NeedsAgent` if a session with a TTL depends on it. Earlier builds have neither, and leave such sessions to clients.
+ * `NeedsAgent` if a session with a TTL depends on it.
  */
 export const BY_AGENT = "mpreg-by-agent";
 

@@ -138,7 +138,7 @@ async function relayRefusal(
   }
 }
 
-/** The stream carries the messages if the gateway is of version 0.1, or accepts no further connection. */
+/** The stream carries the messages if the gateway accepts no further connection. */
 async function carry(stream: Stream, socket: WebSocket, { report }: Endpoint): Promise<void> {
   socket.on("message", (bytes, isBinary) => {
     if ((bytes as Buffer).length > MAX_MESSAGE_BYTES) {

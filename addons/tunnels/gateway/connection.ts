@@ -6,12 +6,8 @@ import { MISSED_PINGS, PONG } from "../protocol/protocol.ts";
 import type { SpareWindow } from "../protocol/stream.ts";
 import type { Credentials } from "./token-check.ts";
 
-export interface Dial extends Credentials {
-  readonly knowsVerbatim?: boolean;
-}
-
 /** The state that is stored with the socket, and so survives hibernation. */
-export interface Attachment extends Dial {
+export interface Attachment extends Credentials {
   readonly openedAt: Millis;
   readonly isRetired: boolean;
 }

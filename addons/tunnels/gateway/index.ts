@@ -49,8 +49,10 @@ async function serveAgent({ url, headers }: Request, env: TunnelEnv): Promise<Re
   const object = env.TUNNEL.getByName(objectName(grant.namespace, grant.clusterId, index));
   const ticket = searchParams.get("ticket");
   if (ticket !== null) return object.fetch(ticketRequest(encodeURIComponent(ticket)));
+  if (!searchParams.has("verbatim"))
+    return refusal(400, "This agent is too old for tunnels. Update it to 0.6.0 or later.");
   const token = bearerToken(headers.get("authorization"));
-  return object.fetch(dialRequest({ grant, token, knowsVerbatim: searchParams.has("verbatim") }));
+  return object.fetch(dialRequest({ grant, token }));
 }
 
 const refusal = (status: number, text: string): Response => new Response(`${text}\n`, { status });

@@ -2,7 +2,7 @@
  * The WebSocket on which a site process on Node sends its requests as streams. They bypass the runtime's HTTP, which
  * refuses methods, merges headers, and drops trailers and pings.
  */
-import { FRAME, textOf } from "../protocol/frames.ts";
+import { FRAME } from "../protocol/frames.ts";
 import { Multiplexer } from "../protocol/multiplexer.ts";
 import type { Fault, RequestHead } from "../protocol/protocol.ts";
 import { relay } from "../protocol/relay.ts";
@@ -41,23 +41,7 @@ export function acceptSiteLink(spare: SpareWindow, admit: Admit): Response {
   return new Response(null, { status: 101, webSocket: client });
 }
 
-async function pass(
-  stream: Stream,
-  head: RequestHead,
-  { streams, attachment: { knowsVerbatim } }: Connection,
-): Promise<Fault | null> {
-  if (!knowsVerbatim && head.kind === "websocket") return "outdated";
-  if (!stream.isClosed) await relay(stream, streams.open(knowsVerbatim ? head : asFromWorker(head)));
+async function pass(stream: Stream, head: RequestHead, { streams }: Connection): Promise<null> {
+  if (!stream.isClosed) await relay(stream, streams.open(head));
   return null;
-}
-
-/** An agent of version 0.1 expects each header once, in lower case, and as text. */
-function asFromWorker(head: RequestHead): RequestHead {
-  const headers = new Map<string, string>();
-  for (const [given, bytes] of head.headers) {
-    const name = given.toLowerCase();
-    const value = textOf(Uint8Array.from(bytes, (byte) => byte.charCodeAt(0)));
-    headers.set(name, headers.has(name) ? `${headers.get(name)}${name === "cookie" ? ";" : ","} ${value}` : value);
-  }
-  return { ...head, headers: [...headers] };
 }

@@ -11,7 +11,7 @@ import { MAX_CONNECTIONS, MAX_STREAMS, SPARE_WINDOW } from "../protocol/limits.t
 import { type Fault, MISSED_PINGS, PING, PONG, TOKEN_REFUSED } from "../protocol/protocol.ts";
 import { spareWindow } from "../protocol/stream.ts";
 import { ANY_ENDPOINT, CALL_HEADER, callOf, faultResponse } from "./calls.ts";
-import { type Attachment, Connection, type Dial } from "./connection.ts";
+import { type Attachment, Connection } from "./connection.ts";
 import type { TunnelEnv } from "./env.ts";
 import { exchange } from "./exchange.ts";
 import { type Notes, notesOf } from "./notes.ts";
@@ -36,7 +36,7 @@ const CLOSE = { normal: 1000, goingAway: 1001, protocolError: 1002 };
 const returnWait = new ReturnWait();
 
 /** A visitor's request always has `CALL_HEADER`, so it cannot pose as this one. */
-export function dialRequest(credentials: Dial): Request {
+export function dialRequest(credentials: Credentials): Request {
   const headers = { upgrade: "websocket", [CREDENTIALS_HEADER]: encodeURIComponent(JSON.stringify(credentials)) };
   return new Request("https://tunnel/", { headers });
 }
@@ -124,7 +124,7 @@ export class TunnelObject extends DurableObject<TunnelEnv> {
     this.#close(socket, CLOSE.normal, "");
   }
 
-  async #accept(credentials: Dial): Promise<Response> {
+  async #accept(credentials: Credentials): Promise<Response> {
     const verdict = await checkToken(credentials);
     if (verdict === "refused") this.#remember(credentials);
     // Without an edge the grant is enough, unless it may belong to a token that an edge has refused before.

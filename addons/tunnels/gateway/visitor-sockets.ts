@@ -66,7 +66,7 @@ export class VisitorSockets {
   }
 }
 
-/** The stream itself carries the messages if the agent is of version 0.1, or cannot open another connection. */
+/** The stream itself carries the messages if the agent cannot open another connection. */
 function bridge(stream: Stream, report: (reason: string) => void): WebSocket {
   const { 0: client, 1: server } = new WebSocketPair();
   const close = (code: number, reason: string): void => {

@@ -2,8 +2,8 @@
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 
 /**
- * The agent dials `DIAL_PATH?object=N` at a gateway, with its token and `GRANT_HEADER`. It adds `&verbatim` if it knows
- * such requests, or `&ticket=T` for the connection of one visitor's WebSocket.
+ * The agent dials `DIAL_PATH?object=N` at a gateway, with its token and `GRANT_HEADER`. It adds `&verbatim` to show that it
+ * knows such requests, or `&ticket=T` for the connection of one visitor's WebSocket.
  */
 export const DIAL_PATH = "/tunnel";
 export const GRANT_HEADER = "x-mpreg-tunnel-grant";
@@ -70,16 +70,15 @@ export interface ResponseHead {
 }
 
 /**
- * The reasons for which a request gets no response. After the first four, it has not reached the application.
+ * The reasons for which a request gets no response. After the first three, it has not reached the application.
  *
  * - `closed`: the object has no live connection.
  * - `full`: the object has too many streams.
- * - `outdated`: the agent is too old for a verbatim upgrade.
  * - `refused`: the agent cannot connect to the endpoint.
  * - `broken`: the application or the visitor has ended the request.
  * - `lost`: the connection to the agent has ended.
  */
-export type Fault = "closed" | "full" | "outdated" | "refused" | "broken" | "lost";
+export type Fault = "closed" | "full" | "refused" | "broken" | "lost";
 
 export class TunnelError extends Error {
   readonly fault: Fault;

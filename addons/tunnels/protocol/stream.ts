@@ -223,7 +223,6 @@ const faultNamed = (name: string): Fault => (Object.hasOwn(ERRORS, name) ? (name
 const ERRORS: Readonly<Record<Fault, TunnelError>> = {
   closed: new TunnelError("closed"),
   full: new TunnelError("full"),
-  outdated: new TunnelError("outdated"),
   refused: new TunnelError("refused"),
   broken: new TunnelError("broken"),
   lost: new TunnelError("lost"),

@@ -63,7 +63,7 @@ export interface Caution extends EndpointName {
   readonly kinds: readonly number[];
   /** It fails nearly all requests of these kinds, so even a visitor with a session loses little by trying a peer. */
   readonly failsAll?: boolean;
-  /** The share of its new visitors that it keeps, from 0 to 1. */
+  /** The share of its new visitors that it keeps, from 0 to 1. Absent while it is `failing`, because it then keeps all. */
   readonly share?: number;
   /** The share of the repeatable reads that test it. Absent once it has shown that it works with fewer visitors. */
   readonly trials?: number;

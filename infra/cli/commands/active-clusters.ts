@@ -8,7 +8,7 @@ import { visibleLine } from "../visible.ts";
 
 const TIMEOUT_MS = 5_000;
 
-/** The overview is still printed if the edge is too old or too slow to list them. */
+/** The overview is still printed if the edge refuses to list them, or is too slow. */
 export async function activeServices(target: Target): Promise<readonly ActiveService[]> {
   const asked = call(target, ({ api }) => api.active.$get({ query: { promotes: "false" } }), { timeoutMs: TIMEOUT_MS });
   const list = await asked.catch((error: unknown) => {

@@ -15,8 +15,7 @@ const ms = (value: number | null): string => (value === null ? "-" : `${Math.rou
 const amount = (value: number): string => String(Number(value.toFixed(value < 10 ? 1 : 0)));
 
 export function consequencesText(consequences: Consequences): string {
-  // An older edge reports no loads.
-  const { moves, loads = [], filled, unserved, latency_ms: latency, uncounted_regions: uncounted = [] } = consequences;
+  const { moves, loads, filled, unserved, latency_ms: latency, uncounted_regions: uncounted } = consequences;
   const { before, after } = latency;
   const lines = [moves.length === 0 ? "no clients are rerouted" : movesTable(moves), ""];
   if (loads.length > 0) lines.push(loadsTable(loads), "");

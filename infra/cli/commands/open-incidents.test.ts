@@ -24,8 +24,8 @@ test.each(["sites", "status"])("%s lists an open incident although no cluster fa
   expect((await edge.run(command)).out).toMatch(/^open incidents\n71842ff4187a +critical +Errors of the service web/m);
 });
 
-test("an edge of an earlier release still gives the overview", async () => {
-  incidentsAre(404);
+test("an edge that refuses to list incidents still gives the overview", async () => {
+  incidentsAre(403);
   const { out } = await edge.run("sites");
   expect(out).toMatch(/^web +up/m);
   expect(out).not.toContain("incidents");

@@ -10,7 +10,7 @@ const TIMEOUT_MS = 5_000;
 type Page = BodyOf<Awaited<ReturnType<EdgeApi["api"]["incidents"]["$get"]>>>;
 export type OpenIncidents = Pick<Page, "incidents" | "next_cursor">;
 
-/** Null if the edge is too slow. The overview is still printed then, and also if the edge is too old to list incidents. */
+/** Null if the edge is too slow. The overview is still printed then, and also if the edge refuses to list incidents. */
 export async function openIncidents(target: Target, namespace?: string): Promise<OpenIncidents | null> {
   const query = { state: "open", namespace, limit: String(MOST_SHOWN) } as const;
   const asked = call(target, ({ api }) => api.incidents.$get({ query }), { timeoutMs: TIMEOUT_MS });

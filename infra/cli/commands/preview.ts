@@ -56,8 +56,7 @@ export async function guardChange(
 /** Prints the warnings that are no losses. */
 async function predictedLosses(target: Target, change: Supposition, timeoutMs: number): Promise<string[]> {
   mustView(target);
-  // An older edge reports no warnings.
-  const { warnings = [] } = await simulated(target, change, { timeoutMs });
+  const { warnings } = await simulated(target, change, { timeoutMs });
   for (const line of warningLines({ warnings: warnings.filter((each) => !isLoss(each)) })) progress(line);
   return warnings.filter(isLoss).map(({ message }) => message);
 }

@@ -2,7 +2,6 @@
 import type { ListedHub } from "../../../client/answers.ts";
 import { findAirport, substituteFor } from "../../../hub-core/base/config/index.ts";
 import { greatCircleKm } from "../../../hub-core/base/network/great-circle.ts";
-import { problemIn } from "../../base/api.ts";
 import { type Check, type Finding, failed, failureAt, ok } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";
 
@@ -65,11 +64,8 @@ export const clock: Check = {
   expected: "the clock of an object moves while it works through a backlog",
   advice: "An overloaded hub would notice expired heartbeats and leases late. Send this report to MPREG's maintainers.",
   async run(session) {
-    const answer = await session
-      .call(({ admin }) => admin.diagnostics.clock.$get())
-      .catch((error: unknown) => (problemIn(error).status === 404 ? null : Promise.reject(error)));
-    if (answer === null || answer.moves === null)
-      return [{ status: "skipped", found: "the region runs an older build" }];
+    const answer = await session.call(({ admin }) => admin.diagnostics.clock.$get());
+    if (answer.moves === null) return [{ status: "skipped", found: "the object did not report its clock" }];
     const found = `the clock moved in ${answer.moves} of ${answer.turns} turns`;
     return [{ status: answer.moves >= answer.turns / 2 ? "ok" : "warning", found }];
   },

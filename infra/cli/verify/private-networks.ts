@@ -1,7 +1,6 @@
 /** Checks the bindings through which Workers reach networks behind cloudflared. */
 import { isHttp } from "../../../hub-core/base/network/endpoint-address.ts";
 import { overlap } from "../../../hub-core/base/network/network-addresses.ts";
-import { nullOn } from "../../base/api.ts";
 import { type Check, type Finding, failed, failureAt, ok } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";
 
@@ -10,12 +9,9 @@ export const networks: Check = {
   advice:
     "Check that cloudflared runs with the network's tunnel_id and reaches the address, and that every region was deployed with the current federation file.",
   async run(session) {
-    // An earlier build has neither this route nor private networks.
-    const listed = await nullOn(
-      "not_found",
-      session.call(({ admin }) => admin.diagnostics.networks.$get()),
-    );
-    if (!listed?.networks.length) return [{ status: "skipped", found: "the federation file has no private_networks" }];
+    const listed = await session.call(({ admin }) => admin.diagnostics.networks.$get());
+    if (listed.networks.length === 0)
+      return [{ status: "skipped", found: "the federation file has no private_networks" }];
     const urls = [session.options.clusterUrl ?? [], await endpoints(session)].flat();
     const findings: Finding[] = [];
     for (const { name, addresses } of listed.networks) {

@@ -49,20 +49,16 @@ export const tunnels: Check = {
   },
 };
 
-/** An earlier build does not have the routes that are called here. */
-const orOlder = <T>(answer: Promise<T>): Promise<T | null> => nullOn("not_found", answer);
-
 async function ifItHasGateway(session: Session, edge: Target): Promise<(Target & { gateway: string })[]> {
   const asked = session.call(({ api }) => api.tunnels[":id"].$get({ param: { id: session.id }, query: {} }), { edge });
-  const access = await orOlder(nullOn("tunnels_off", asked));
+  const access = await nullOn("tunnels_off", asked);
   return access ? [{ ...edge, gateway: access.gateway }] : [];
 }
 
 async function sendFrom(session: Session, edge: Target): Promise<Finding> {
   const startedAt = Date.now();
   const query = { cluster: session.id };
-  const result = await orOlder(session.call(({ admin }) => admin.diagnostics.tunnel.$get({ query }), { edge }));
-  if (result === null) return { status: "skipped", found: `${edge.url} runs a build that cannot test a tunnel` };
+  const result = await session.call(({ admin }) => admin.diagnostics.tunnel.$get({ query }), { edge });
   if (result.error !== null) throw new Error(result.error);
   return ok(`${edge.url}: ${result.bytes} bytes went through it and back in ${Date.now() - startedAt} ms`);
 }

@@ -29,8 +29,7 @@ export const writes: Check = {
 
 export const etags: Check = {
   expected: "a key's ETag reaches the client, and is accepted in If-Match",
-  advice:
-    "Remove any rule or proxy that changes ETag or If-Match under /api/, and update regions that run an older build.",
+  advice: "Remove any rule or proxy that changes ETag or If-Match under /api/.",
   async run(session) {
     const query = { lease: await grantLease(session, "global") };
     const write = { param: { key: `${session.id}/tagged` }, query, json: "value" };

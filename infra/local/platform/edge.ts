@@ -33,11 +33,9 @@ type Entrypoint = new (
 ) => { fetch(request: Request): Response | Promise<Response> };
 
 /** A call through a service binding passes no zone, so it needs no `User-Agent`, and its ETag stays strong. */
-export function limitEntrypoint(Unlimited: Entrypoint | undefined): Entrypoint {
+export function limitEntrypoint(Unlimited: Entrypoint): Entrypoint {
   return class extends WorkerEntrypoint<Bindings> {
     override async fetch(request: Request): Promise<Response> {
-      // The main module must export a class even for an older build.
-      if (!Unlimited) throw new Error("This build of the Worker has no such entrypoint.");
       const { ctx, env } = this;
       const invocation = new Invocation("edge", request, Math.max(BOUND_DEPTH, depthOf(request)));
       const handle = (): Response | Promise<Response> => new Unlimited(ctx, limitBindings(env)).fetch(request);

@@ -91,15 +91,6 @@ scenario("an operator's drain outlasts a rollout, a restart and a change", async
   expect(await settled()).toMatchObject({ state: "draining", drained_by: "operator" });
 });
 
-scenario("a drain that an agent of 0.3.0 has left ends when the Service serves", async ({ call, start, settled }) => {
-  await call("POST", "/api/clusters", { body: wanted().registration });
-  await call("POST", `${PATH}/drain`);
-  const { cluster } = await start(wanted("1", true));
-  expect(await settled()).toMatchObject({ state: "draining" });
-  cluster.want(wanted());
-  expect(await settled()).toMatchObject({ state: "passing" });
-});
-
 for (const by of ["nobody", "operator"])
   scenario(`hubs that restart without the owner soon have a cluster that is drained by ${by}`, async (scene) => {
     const { call, world, start, settled } = scene;

@@ -48,7 +48,7 @@ export function isOfOtherLog(a: Progress | undefined, b: Progress | undefined): 
   return Boolean(a?.log && b?.log && a.log.id !== b.log.id);
 }
 
-/** The revisions by which `next` is ahead. Null for local hubs, older hubs and different logs. */
+/** The revisions by which `next` is ahead. Null for local hubs and for different logs. */
 export function leadOf(held: Progress | undefined, next: Progress | undefined): number | null {
   return next?.log && held?.log?.id === next.log.id ? next.log.revision - held.log.revision : null;
 }

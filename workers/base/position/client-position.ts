@@ -35,7 +35,7 @@ export function clientPosition(query: PositionQuery, network: () => Position, fi
   return { ok: false, problem: unknownPlace(query.from, place.suggestions) };
 }
 
-/** Adds the resolved place to a response's position. Hubs and edges of earlier releases omit it. */
+/** Adds the resolved place to a response's position. */
 export function withPlaceTaken<T extends { readonly position: object }>(answer: T, taken: PlaceTaken | undefined): T {
   if (!taken) return answer;
   return { ...answer, position: { ...answer.position, ...taken } };

@@ -96,8 +96,7 @@ async function holdDeclared(c: HubContext, entries: readonly ClusterBackup[], { 
 /** Leaves out the namespaces that declare nothing any more. */
 async function declarationsOf(c: HubContext): Promise<Reply<SavedDeclaration[]>> {
   const reply = await ask(c, { kind: "sites-backup" });
-  // Nothing can be declared while a hub runs an older build.
-  if (!reply.ok) return reply.problem.code === "hub_outdated" ? answered([]) : reply;
+  if (!reply.ok) return reply;
   const isUsed = ({ sites, services, notifications = [], dns }: Declaration): boolean =>
     sites.length + services.length + notifications.length > 0 || dns !== undefined;
   return answered(reply.value.declarations.filter(({ declaration }) => isUsed(declaration)));

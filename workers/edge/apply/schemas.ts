@@ -40,7 +40,6 @@ const receipts = {
   }),
 };
 
-/** An older edge ignores a header, but would refuse a field. */
 export const preferences = {
   ...receipts,
   prefer: z.string().optional().openapi({

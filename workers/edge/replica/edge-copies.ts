@@ -228,7 +228,7 @@ export class EdgeCopies {
     const catalog = heard?.answer.catalog;
     if (!heard || !catalog?.synced) return false;
     const former = stored && !isOfOtherLog(stampOf(stored).progress, heard.answer.progress) ? stored : null;
-    // The revocations count even if the catalog is that of a minority, or comes in parts from a hub of 0.5.0.
+    // The revocations count even if the catalog is that of a minority, or comes in parts.
     const isUsable = !catalog.part && (catalog.cut_off_since === undefined || !former);
     if (isUsable && catalog.lacks && former) replica.take(former);
     heard.apply(isUsable ? heard.answer : { ...heard.answer, catalog: null });

@@ -24,7 +24,7 @@ export interface Flag extends Use {
   readonly key: string;
   /** The start of the last answered sync that named the key, even if its hub could not send the value. */
   readonly askedAt: Millis;
-  /** True if that hub was local, older or starting, or lacked records that may have the key. */
+  /** True if that hub was local or starting, or lacked records that may have the key. */
   readonly isUnconfirmed?: boolean;
   readonly version: string | null;
   readonly value: FlagValue | null;
@@ -47,7 +47,7 @@ export class HeldFlags {
   readonly #usedHere = new Set<string>();
   readonly #surroundings = new Surroundings();
 
-  /** The flags that have a place. Version 0.5.0 takes only the first 128 of a copy. */
+  /** The flags that have a place. */
   get all(): Flag[] {
     return [...this.#existing.values(), ...this.#absent.values()];
   }

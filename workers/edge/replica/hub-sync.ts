@@ -278,7 +278,7 @@ export class HubSync {
     return !this.#sources.isOwn(this.catalog.hubId);
   }
 
-  /** Whether the edge answers alone wherever it can. Otherwise a hub is starting, or an older one runs somewhere. */
+  /** Whether the edge answers alone wherever it can. Otherwise its hub has granted no lease, as during a start. */
   get answersAlone(): boolean {
     return this.#replica.revoked.isLeased || this.isCrowded;
   }

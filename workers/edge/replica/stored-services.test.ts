@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Copy, ListedService } from "./copy.ts";
 import { MAX_USED_SERVICES } from "./followed-catalog.ts";
-import { lacksUse, rankServices, withContents } from "./stored-services.ts";
+import { lacksUse, rankServices } from "./stored-services.ts";
 
 const NOW = 1_000_000_000;
 const DAY_MS = 86_400_000;
@@ -34,15 +34,4 @@ test("ROUTE-100: a full list takes in a service only if it is used more regularl
   expect(lacksUse(full(true), usedAs("late", 20), NOW)).toBe(false);
   const ranked = rankServices(copyWith(full(false)), usedAs("late", 20), NOW);
   expect([ranked.length, ranked[0]?.name]).toEqual([MAX_USED_SERVICES, "late"]);
-});
-
-test("ROUTE-100: a copy names its regular services first, and then the latest, for the 128 that 0.5.0 keeps", () => {
-  const services = [
-    listed("earlier", { used_at: NOW - 1 }),
-    listed("latest"),
-    listed("regular", { used_at: NOW - DAY_MS / 4, is_regular: true }),
-  ];
-  const only = { services: ["absent", ...services.map(({ name }) => name)] };
-  const { answer } = withContents({ answer: { catalog: { only } } } as unknown as Copy, { essence: "", services });
-  expect(answer.catalog.only?.services).toEqual(["regular", "latest", "earlier", "absent"]);
 });

@@ -60,12 +60,8 @@ export function listServices(ranked: readonly RankedService[], mirror: Mirror): 
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Names the services in regular use first, and then the latest, because 0.5.0 keeps only the first 128 after a rollback. */
 export function withContents({ answer, ...copy }: Copy, contents: Contents): Copy {
-  const byUse = contents.services.toSorted((a, b) => +b.is_regular - +a.is_regular || b.used_at - a.used_at);
-  const places = new Map(byUse.map(({ name }, place) => [name, place]));
-  const placeOf = (name: string): number => places.get(name) ?? places.size;
-  const services = (answer.catalog.only?.services ?? []).toSorted((a, b) => placeOf(a) - placeOf(b));
+  const services = answer.catalog.only?.services ?? [];
   return { ...copy, answer: { ...answer, catalog: { ...answer.catalog, only: { services } } }, contents };
 }
 

@@ -5,8 +5,8 @@
  * in its low bits, a digest of the answer. The time makes it increase across edges and restarts. The digest lets any edge
  * see whether the client already has the current answer.
  *
- * Lua prints numbers with 14 digits, and the index has no more until 2074. Earlier builds gave indexes of 15 digits with
- * the same digest. A client that sends one gets a higher one, because some clients ignore an index that has fallen.
+ * Lua prints numbers with 14 digits, and the index has no more until 2074. A client that sends a higher index
+ * than the edge's gets a still higher one, because some clients ignore an index that has fallen.
  */
 import type { DurationMs, Millis } from "../../../../hub-core/base/types.ts";
 

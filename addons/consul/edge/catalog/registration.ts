@@ -165,8 +165,8 @@ function identityIn({ query }: ConsulCall): string | undefined {
   return query.get("registration") ?? undefined;
 }
 
-/** Returns 0 for an unknown cluster, which an owner would refuse. Hubs of 0.3.0 show no identity. */
-async function readIdentity({ api }: ConsulCall, id: ClusterId): Promise<number | undefined> {
+/** Returns 0 for an unknown cluster, which an owner would refuse. */
+async function readIdentity({ api }: ConsulCall, id: ClusterId): Promise<number> {
   const cluster = await api.run(getCluster, { params: { id } }).catch(ignoring("cluster_unknown", "records_missing"));
   return cluster ? cluster.registration : 0;
 }

@@ -4,7 +4,6 @@
  */
 import type { ErrorCode } from "../../../../hub-core/base/error-codes.ts";
 import type { KeyAnswer } from "../../../../hub-core/base/wire/key-values.ts";
-import { MAX_TRANSACTION_WRITES } from "../../../../hub-core/base/wire/log.ts";
 import { commitTransaction, deleteKey, putKey } from "../../../../workers/edge/handlers/keys/state/index.ts";
 import type { ConsulCall } from "../call.ts";
 import { ignoring } from "../native-error.ts";
@@ -52,8 +51,8 @@ export class Draft {
   readonly #sessions: Condition[] = [];
 
   /**
-   * `avoidsConflicts` allows `delete_prefix` and `unlocked` in every case. Otherwise the commit does without them if it
-   * can, because earlier builds cannot read a log that has them.
+   * `avoidsConflicts` allows the condition `unlocked`, which other writes to the key do not break. Only a transaction can
+   * have it, and the audit log shows a plain write more clearly.
    */
   constructor(call: ConsulCall, avoidsConflicts: boolean) {
     this.#call = call;
@@ -177,27 +176,15 @@ export class Draft {
     return written.then((answer) => ({ revision: answer?.revision ?? 0 }));
   }
 
-  async #writeAll(conditions: readonly Condition[]): Promise<{ revision: number }> {
-    const trees = await this.#treeDeletions();
+  #writeAll(conditions: readonly Condition[]): Promise<{ revision: number }> {
+    const ofTrees = this.#deletedTrees.map((prefix) => ({ op: "delete_prefix", prefix }));
     const ofKeys = [...this.#writes].map(([key, entry]) => {
       if (!entry) return { op: "delete", key };
       const isNewHolder = this.#newHolders.has(key) || this.#isInDeletedTree(key);
       return { op: "put", key, value: toJson(entry), lease: entry.lease, new_fencing_token: isNewHolder };
     });
-    const body = { conditions: [...conditions, ...trees.conditions], writes: [...trees.writes, ...ofKeys] };
-    return body.writes.length === 0 ? { revision: 0 } : this.#call.api.run(commitTransaction, { body });
-  }
-
-  async #treeDeletions(): Promise<{ conditions: Condition[]; writes: object[] }> {
-    const byPrefix = { conditions: [], writes: this.#deletedTrees.map((prefix) => ({ op: "delete_prefix", prefix })) };
-    if (this.#avoidsConflicts) return byPrefix;
-    const conditions: Condition[] = [];
-    const writes: object[] = [];
-    for (const prefix of this.#deletedTrees) {
-      const { stored, revision } = await readEntries(this.#call, { key: prefix, isPrefix: true, onlyNames: true });
-      conditions.push({ prefix, unchanged_since: revision });
-      for (const { key } of stored) writes.push({ op: "delete", key });
-    }
-    return writes.length + this.#writes.size > MAX_TRANSACTION_WRITES ? byPrefix : { conditions, writes };
+    return this.#call.api.run(commitTransaction, {
+      body: { conditions: [...conditions], writes: [...ofTrees, ...ofKeys] },
+    });
   }
 }

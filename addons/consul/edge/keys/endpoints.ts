@@ -1,9 +1,6 @@
 /** `kv/*` and `txn`. */
 import { z } from "zod";
 import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
-import { MAX_TRANSACTION_WRITES } from "../../../../hub-core/base/wire/log.ts";
-import { isInternal } from "../../../../hub-core/protocols/state/strong/index.ts";
-import { commitTransaction } from "../../../../workers/edge/handlers/keys/state/index.ts";
 import {
   type ConsulAnswer,
   ConsulError,
@@ -15,10 +12,9 @@ import {
   uint64,
 } from "../../formats/index.ts";
 import type { ConsulCall, Handler } from "../call.ts";
-import { ignoring } from "../native-error.ts";
 import { entryView, readEntries } from "./entries.ts";
 import { INVALID_SESSION, type Operation, READ_VERBS, transact, VERBS } from "./operations.ts";
-import { blockingRead, readRange } from "./store.ts";
+import { blockingRead } from "./store.ts";
 
 /** Maximum operations per transaction, as in Consul. */
 export const MAX_OPERATIONS = 64;
@@ -56,7 +52,7 @@ export const KEY_ENDPOINTS: Endpoints<Handler> = {
   "DELETE kv/*": (call, key) => {
     if (!call.query.has("recurse")) return write(call, key, call.query.has("cas") ? "delete-cas" : "delete");
     if (call.query.has("cas")) throw new ConsulError(400, "Conflicting flags: cas and recurse");
-    return deleteTree(call, key);
+    return write(call, key, "delete-tree");
   },
   "PUT txn": runTransaction,
 };
@@ -100,17 +96,6 @@ async function write(call: ConsulCall, key: string, verb: Operation["verb"]): Pr
 function withinLimit(key: string, value: Uint8Array): Uint8Array {
   if (value.length > MAX_VALUE_BYTES) throw tooLarge(`The value for the key "${key}"`, MAX_VALUE_BYTES);
   return value;
-}
-
-async function deleteTree(call: ConsulCall, prefix: string): Promise<ConsulAnswer> {
-  const answer = await write(call, prefix, "delete-tree").catch(ignoring("update_unfinished"));
-  if (answer) return answer;
-  // Hubs of earlier builds cannot delete a large tree with one command.
-  const { keys } = await readRange(call, { key: prefix, isPrefix: true, onlyNames: true });
-  const writes = keys.filter(({ key }) => !isInternal(key)).map(({ key }) => ({ op: "delete", key }));
-  while (writes.length > 0)
-    await call.api.run(commitTransaction, { body: { writes: writes.splice(0, MAX_TRANSACTION_WRITES) } });
-  return { body: true };
 }
 
 async function runTransaction(call: ConsulCall): Promise<ConsulAnswer> {

@@ -13,7 +13,7 @@ test.each([
   expect(JSON.stringify(config).match(/(?<=")(ask|permission|read_timeout|read_idle_timeout)(?=":)/g)).toEqual(keys);
 });
 
-test("an update from 0.3.0 does not restart Caddy", () => {
+test("an update from 0.6.0 does not restart Caddy", () => {
   const config = servingConfig({ httpPort: 80, httpsPort: 443, trustedProxies: [] }, "http://keeper", "v2.11.2");
   expect(hash("sha1", JSON.stringify(config, onlyEssentials))).toBe("9bd3f3f0db886f363ae9960f658ecfdf4989d784");
 });

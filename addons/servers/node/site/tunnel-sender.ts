@@ -8,12 +8,11 @@ import type {
   OriginRequest,
   Sender,
 } from "../../../../infra/base/http/messages.ts";
-import { originOf } from "../../../../infra/base/http/origin.ts";
 import type { TunnelLink } from "../../../../infra/base/runtime/workerd-config.ts";
 import type { Target } from "../../../../lib/proxy/candidates.ts";
 import { Unsent } from "../../../../lib/proxy/transport.ts";
 import { listOf, pairsOf, receiveBody, sendBody, socketOf } from "../../../tunnels/agent/tunnel-streams.ts";
-import { CALL_HEADER, callText, faultOf, objectName } from "../../../tunnels/gateway/calls.ts";
+import { objectName } from "../../../tunnels/gateway/calls.ts";
 import { throughAnyObject } from "../../../tunnels/protocol/attempt.ts";
 import type { Multiplexer } from "../../../tunnels/protocol/multiplexer.ts";
 import { type Fault, type RequestHead, type ResponseHead, TunnelError } from "../../../tunnels/protocol/protocol.ts";
@@ -64,12 +63,7 @@ export function tunnelSender(gateway: Gateway | undefined, { namespace, target, 
       });
       if (!streams || isCancelled || mayLeave?.() === false) return "closed";
       current = exchange(streams, isProbe ? { ...head, kind: "probe", headers: [] } : head, request);
-      const answer = await current.answer.catch(faultFor);
-      if (answer !== "outdated" || isCancelled) return answer;
-      // An agent of version 0.1 knows only whole messages, which the gateway's runtime makes from the bytes.
-      headers.set(CALL_HEADER, callText({ key, object, endpoint, isProbe }));
-      current = originOf({ url }).send(request);
-      return current.answer.then((plain) => faultOf(plain) ?? plain, faultFor);
+      return current.answer.catch(faultFor);
     };
     return {
       answer: throughAnyObject({ method, isStream: body instanceof Body, needsProof }, call),

@@ -91,18 +91,6 @@ test("maintenance sends --force and --replace, and prints all windows and warnin
   warned.mockRestore();
 });
 
-test("at an older hub, a later window replaces the current one with a warning", async () => {
-  const maintenance = windowOf({ for: "1h" }, Date.now() - 60_000);
-  edge.says = () => [200, { cluster_id: "a", vouched: true, state: "maintenance", maintenance, services: [] }];
-  const maintain = (...flags: string[]) => edge.run("clusters", "maintenance", "a", "--for", "2h", ...flags);
-  const warned = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  await maintain();
-  expect(warned).not.toHaveBeenCalled();
-  expect((await maintain("--from", "24h")).error).toBeNull();
-  expect(edge.asked.at(-1)).toMatchObject({ method: "POST" });
-  expect(warned).toHaveBeenCalledWith(expect.stringContaining(`maintenance a --until ${maintenance.ends_at}`));
-});
-
 test("maintenance extends the window of a cluster whose instance has left", async () => {
   edge.says = ({ method }) => (method === "GET" ? [404, { code: "cluster_unknown", decisions_kept: true }] : [204, {}]);
   expect((await edge.run("clusters", "maintenance", "a", "--for", "2h")).out).toContain("It has a window from");

@@ -236,13 +236,6 @@ async function maintain(id: string, options: TargetOptions & WindowOptions & Con
   await guard(losses, { yes: options.yes }, reduced.length > 0 ? "To replace it on purpose, add --replace" : undefined);
   const changed = await callOk(target, ({ api }) => plan(api.clusters[":id"], input));
   for (const warning of changed.warnings ?? []) progress(`warning: ${warning}`);
-  const former = cluster.maintenance;
-  const isAhead = (time: string): boolean => Date.parse(time) > Date.now();
-  // A hub of 0.4.0 keeps one window, and does not report the one that it drops.
-  if (former && !changed.windows && (isAhead(former.starts_at) || isAhead(json.starts_at)))
-    progress(
-      `warning: this has replaced the cluster's other window. To undo that, run: mpreg clusters maintenance ${cluster.cluster_id} --until ${former.ends_at} --from ${former.starts_at}`,
-    );
   print(options.json, changed, () => clusterSummary(changed));
 }
 

@@ -52,7 +52,7 @@ async function lastCheck(target: Target, hub: string, { sent, at, before }: Send
   const readiness = await readinessOf(target, hub, sent.cluster_id).catch(() => undefined);
   if (readiness?.failed_check) return isNew(readiness.failed_check) ? readiness.failed_check.reason : undefined;
   if (readiness?.fault === null) return isNew(readiness) ? null : undefined;
-  // An older hub, and one that is asked with an agent's token, shows a failure only once the cluster is critical.
+  // A hub that is asked with an agent's token shows a failure only once the cluster is critical.
   const cluster = await registeredAs(target, sent.cluster_id).catch(() => undefined);
   if (!cluster?.check_failing) return before?.check_failing && cluster ? null : undefined;
   // A corrected cluster keeps its predecessor's reason until it has passed several checks.

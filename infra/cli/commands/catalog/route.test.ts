@@ -57,11 +57,6 @@ test("route names the place that was taken when the name could mean another one"
   expect(await printed({ position: { ...position, other_places: [] } })).not.toContain("the client is in");
 });
 
-test("with an older edge, route prints the cluster that the client spilled from", async () => {
-  const spilled = { from: "lon-2", because: "nearly_full" };
-  expect(await printed({ spilled })).toContain("in place of lon-2: nearly full");
-});
-
 test("route --explain marks the clusters that counted as equal, and shows how busy each is", async () => {
   const terms = { latency: 3, load: 0, health: 0, cost: 0, policy: 0, tier: 0 };
   const candidate = { cluster_id: "lon-1", eligible: true, score: 3, terms, equal: true, load: 0.42, demand: 0.5 };

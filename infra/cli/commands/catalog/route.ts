@@ -110,7 +110,7 @@ export function decisionText(found: Decision, from: string | undefined, now = Da
     `→ ${chosen.cluster_id} in ${chosen.region}: ${ms(chosen.expected_latency_ms)} ms expected (${chosen.latency_source}), score ${ms(chosen.score)}`,
     `  ${chosen.url}`,
     ...placeLine(found),
-    ...reasonLine(found),
+    `  why: ${found.selection.reason}`,
     ...(found.split ? [`  ${sideOf(found.split)}`] : []),
     `  path between hubs: ${found.path.join(" → ")}${found.path_latency_ms === null ? "" : `, ${ms(found.path_latency_ms)} ms`}`,
     `  catalog ${found.catalog_version}, data ${ms(found.data_age_ms)} ms old`,
@@ -129,11 +129,6 @@ function placeLine({ position: { place, other_places: others = [] } }: Decision)
   return place === undefined || others.length === 0
     ? []
     : [`  the client is in ${place}; --from takes ${others.map((name) => `"${name}"`).join(", ")} as well`];
-}
-
-function reasonLine({ selection, spilled }: Decision): string[] {
-  if (selection) return [`  why: ${selection.reason}`];
-  return spilled ? [`  in place of ${spilled.from}: ${spilled.because.replace("_", " ")}`] : [];
 }
 
 function sideOf({ version, tags = [], share, kept }: Split): string {

@@ -66,9 +66,8 @@ const REQUESTS_OF: Readonly<Record<Shedding[number]["priority"], string>> = {
   listing: "listings",
 };
 
-/** Hubs of earlier releases report nothing. */
 export function sheddingOf(statuses: readonly HubStatus[]): Shedding {
-  const all = statuses.flatMap(({ shedding }) => shedding ?? []);
+  const all = statuses.flatMap(({ shedding }) => shedding);
   return [...new Map(all.map((shed) => [`${shed.hub_id} ${shed.refused_by} ${shed.priority}`, shed])).values()];
 }
 
@@ -120,7 +119,7 @@ export function nearlyFullLines(limits: readonly NearlyFull[]): string[] {
 
 type StoredCopy = NonNullable<HubStatus["stored_copy"]> & { readonly region: string };
 
-/** One for each region. Edges of 0.5.0 report none. */
+/** One for each region. */
 export function storedCopies(statuses: readonly Pick<HubStatus, "region" | "stored_copy">[]): StoredCopy[] {
   const all = statuses.flatMap(({ region, stored_copy }) => (stored_copy ? { region, ...stored_copy } : []));
   return [...new Map(all.map((copy) => [copy.region, copy])).values()];
@@ -143,7 +142,7 @@ interface ExpiringToken {
   readonly expires_at: string;
 }
 
-/** The earliest first. A hub of 0.1.0 ignores the filter, and reports no expiry. */
+/** The earliest first. */
 export async function expiringTokens(target: Target): Promise<ExpiringToken[]> {
   const page = await call(target, ({ api }) => api.clusters.$get({ query: { agent_token: "expiring" } }));
   return (page.ok ? page.body.clusters : [])
@@ -159,10 +158,9 @@ export function tokenLines(tokens: readonly ExpiringToken[]): string[] {
   return section("agents that need a new token (mpreg token --role agent --cluster ID)", lines);
 }
 
-/** A hub of 0.5.0 ignores the filter, and reports no sick endpoints. */
 export async function sickClusters(target: Target): Promise<Cluster[]> {
   const page = await call(target, ({ api }) => api.clusters.$get({ query: { endpoints: "sick" } }));
-  return (page.ok ? page.body.clusters : []).filter(({ sick_endpoints }) => sick_endpoints);
+  return page.ok ? [...page.body.clusters] : [];
 }
 
 export function sickClusterLines(clusters: readonly Cluster[]): string[] {

@@ -265,9 +265,7 @@ test("status names a copy that has lost its visitors, although all clusters pass
   const since_at = "2027-05-01T12:00:00.000Z";
   const sick_endpoints = [{ service: "web", url: "http://a", ejected: true, since_at, reason: "7 of 7 failed" }];
   edge.says = ({ url }) => {
-    // A hub of 0.5.0 ignores the filter, and lists the cluster b too.
-    if (url.endsWith("endpoints=sick"))
-      return [200, { clusters: [{ cluster_id: "a", sick_endpoints }, { cluster_id: "b" }] }];
+    if (url.endsWith("endpoints=sick")) return [200, { clusters: [{ cluster_id: "a", sick_endpoints }] }];
     if (IS_LIST.test(url)) return NOTHING_LISTED;
     return [200, url === "/api/registry/status" ? REGISTRY : {}];
   };

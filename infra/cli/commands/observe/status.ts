@@ -310,7 +310,7 @@ function summary(
 }
 
 /**
- * The services that would not survive a loss, as `mpreg status` shows them. Null if the edge is too old or too slow, or
+ * The services that would not survive a loss, as `mpreg status` shows them. Null if the edge refuses or is too slow, or
  * the catalog too large.
  */
 function weakSpotsAt(target: Target, clusters: number): Promise<WeakSpots | null> {

@@ -63,8 +63,8 @@ export function gapsOf({
 }
 
 interface Planned {
-  readonly written: number;
   readonly deleted: number;
+  /** Absent for proposals, which a restore deletes but never overwrites. */
   readonly lost?: { readonly count: number; readonly names: readonly string[] } | undefined;
 }
 
@@ -73,21 +73,16 @@ export function replacedLines(plans: readonly Restored[]): string[] {
   const groups = joinGroups(plans.flatMap((plan) => plan.groups));
   const lineOf = (singular: string, plural: string, found: readonly (Planned | undefined)[]): string[] => {
     const parts = found.filter((part) => part !== undefined);
-    // An edge of 0.5.0 does not say which of its writes replace something.
-    const count = parts.reduce((sum, { lost, written, deleted }) => sum + (lost?.count ?? written + deleted), 0);
+    const count = parts.reduce((sum, { lost, deleted }) => sum + (lost?.count ?? deleted), 0);
     const names = parts.flatMap(({ lost }) => lost?.names ?? []);
-    const isExact = parts.every(({ lost, written }) => lost || written === 0);
-    const what = `${isExact ? "" : "up to "}${counted(count, singular, plural)}`;
     return count === 0
       ? []
-      : [`${what} would be overwritten or deleted${names.length > 0 ? `: ${someOf(names, count)}` : ""}`];
+      : [`${counted(count, singular, plural)} would be overwritten or deleted${names.length > 0 ? `: ${someOf(names, count)}` : ""}`];
   };
   return [
     ...groups.flatMap((one) => [
       ...lineOf(`key of ${one.group}`, `keys of ${one.group}`, [one]),
-      ...lineOf(`proposal of ${one.group}`, `proposals of ${one.group}`, [
-        one.proposals && { ...one.proposals, written: 0 },
-      ]),
+      ...lineOf(`proposal of ${one.group}`, `proposals of ${one.group}`, [one.proposals]),
       ...lineOf("namespace's sites file", "namespaces' sites files", [one.declarations]),
     ]),
     ...lineOf(

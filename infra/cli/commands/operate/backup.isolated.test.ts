@@ -85,21 +85,3 @@ test("a backup asks for the logs of all groups, and is partial without the recor
   expect(await readdir(folder)).toEqual(["nightly.partial"]);
   expect(edge.asked.at(-1)?.body).toMatchObject({ log_ends: { "hub-global": 5, "hub-eu": 5 } });
 });
-
-test("a backup works through an edge of version 0.3 that passes on the answers of an updated one", async () => {
-  const folder = await mkdtemp(join(tmpdir(), "mpreg-backup-"));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const at = "2026-05-01T10:00:00.000Z";
-  const about = { format: "mpreg-backup", version: 2, federation: "f", federation_groups: ["global"], created_at: at };
-  const empty = { cursor: null, next_cursor: null, entries: [], left_out: 0, checksum: checksumOf([null, null, []]) };
-  edge.says = ({ body, url }) => {
-    if (url.endsWith("/group")) return [404, { status: 404, code: "not_found" }];
-    const asked = body as { groups: string[]; sections: string[] };
-    if ("log_ends" in asked) return [400, { status: 400, code: "invalid_request" }];
-    const groups = asked.groups.map((group) => ({ group, revision: 1, taken_at: at, keys: [], leased_keys: 0 }));
-    const pages = Object.fromEntries(asked.sections.map((name) => [name, { ...empty, failed_hubs: [] }]));
-    return [200, { ...about, groups, checksum: checksumOf(groups), log_ends: { hub: 5 }, ...pages }];
-  };
-  expect((await edge.run("backup", join(folder, "nightly"), "--plain")).error).toBeFalsy();
-  expect(await readdir(folder)).toEqual(["nightly"]);
-});

@@ -132,8 +132,6 @@ test("--replace everything guards what it would overwrite or delete, and only th
     "7 keys of global would be overwritten or deleted: a, b, c, d, e and 2 more",
     "7 clusters would be overwritten or deleted: a, b, c, d, e and 2 more",
   ]);
-  // An edge of 0.5.0 only counts.
-  expect(await restore({ deleted: 1 })).toHaveProperty("losses.1", "up to 10 clusters would be overwritten or deleted");
   expect(written()).toEqual([]);
   expect(await restore({ lost: { count: 0, names: [] } })).toBeUndefined();
   expect(await restore({ lost }, "--yes")).toBeUndefined();

@@ -191,7 +191,7 @@ async function nameMissingNamespace(namespace: string): Promise<void> {
   if ((own ?? DEFAULT_NAMESPACE) === namespace) return;
   const advice =
     own === undefined
-      ? `lacks this line, without which commands need --namespace ${namespace}. Version 0.5.0 refuses it`
+      ? `lacks this line, without which commands need --namespace ${namespace}`
       : `stays at the namespace ${own}. If commands should use ${namespace} instead, change its line to`;
   progress(`${FEDERATION_FILE} ${advice}:\n  ${commandsLine(namespace)}`);
 }

@@ -51,7 +51,7 @@ function editsOf({ action, kind, name, fields }: DeclarationChange): [subject: s
   return [[`the ${action === "add" ? "addition" : "removal"} of ${subject}`, action]];
 }
 
-/** An older edge reports none. */
+/** Only a dry run reports such services. */
 export function strandedLines({ namespace, stranded = [] }: Applied): string[] {
   return stranded.map(({ service, reasons }) =>
     [noClusterText({ namespace, service }), ...reasons.slice(0, 1).map((reason) => `(${reason})`)].join(" "),

@@ -181,7 +181,7 @@ export function applyDeclaration(
   });
 }
 
-/** The confirmation is sent only when the edge asks for it, because an older edge refuses the field. */
+/** Repeats a change with the confirmation if the edge refuses it, because only that refusal names the records. */
 export async function confirmingTakeOver<T>(
   isConfirmed: boolean | undefined,
   send: (takeOver?: true) => Promise<T>,
@@ -246,8 +246,8 @@ async function guardUnlessRefused(
   return planned.recipients?.map(({ cluster_id }) => cluster_id).concat(allow ?? []) ?? allow;
 }
 
-/** The flags without which the edge refuses the change. An older edge reports no revived clusters. */
-function missingFlags({ unserved, take_over, revived = [] }: Applied, { force, takeOver }: ChangeOptions): string[] {
+/** The flags without which the edge refuses the change. */
+function missingFlags({ unserved, take_over, revived }: Applied, { force, takeOver }: ChangeOptions): string[] {
   const unasked = revived.filter(({ allowed }) => !allowed).map(({ cluster_id }) => cluster_id);
   return [
     ...(unserved.length > 0 && !force ? ["--force"] : []),
@@ -258,8 +258,7 @@ function missingFlags({ unserved, take_over, revived = [] }: Applied, { force, t
 
 function report(applied: Applied, options: ChangeOptions): void {
   const { json, all } = options;
-  // An older edge reports neither revived clusters nor dropped hosts.
-  const { changes, unserved, failing, pending, revived = [], dropped_hosts: dropped = [] } = applied;
+  const { changes, unserved, failing, pending, revived, dropped_hosts: dropped } = applied;
   const missing = missingFlags(applied, options);
   // A pipeline that checks a change with a dry run must learn that the change itself would fail.
   const wouldBeRefused = applied.dry_run && missing.length > 0;
@@ -355,11 +354,11 @@ async function refuseRemovals(preview: Preview): Promise<void> {
 /** A second file in the folder is usually meant as an addition, but an apply replaces the whole namespace. */
 async function refuseSecondFile(file: string, preview: Preview): Promise<void> {
   const main = projectSites();
-  // In a subfolder, 0.5.0 did not refuse, so only the guard applies there.
+  // In a subfolder of the project, only the guard applies.
   if (main !== SITES_FILE || resolve(file) === resolve(main)) return;
   // The main file is not parsed, because this run may lack its variables.
   const words = (await readText(main)).toLowerCase().split(/[^\w.*-]+/);
-  const { dropped_hosts = [] } = await preview();
+  const { dropped_hosts } = await preview();
   const lost = dropped_hosts.filter((host) => words.includes(host));
   if (lost.length > 0)
     throw new CommandError(

@@ -61,7 +61,7 @@ export function canaryCommand(canary: Command): Command {
   return canary;
 }
 
-/** Returns one paragraph for an overview, or none. An edge that is too old or too slow to list canaries adds none. */
+/** Returns one paragraph for an overview, or none. An edge that refuses to list canaries, or is too slow, adds none. */
 export async function canaryLines(target: Target): Promise<string[]> {
   const asked = call(target, ({ api }) => api.canaries.$get({ query: {} }), { timeoutMs: OVERVIEW_TIMEOUT_MS });
   const listed = await asked.catch((error: unknown) => {

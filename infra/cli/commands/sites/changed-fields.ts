@@ -36,7 +36,7 @@ const places = new BoundedMap<string, Place | undefined>(1_024);
 function cityMeant(typed: string, fields: DeclarationChange["fields"]): string {
   const place = places.getOrInsertComputed(typed, () => findPlace(typed));
   const latitude = fields.find(({ field }) => field === "coordinates.latitude")?.to;
-  // A rollback restores stored coordinates, which an earlier build may have found elsewhere.
+  // A rollback restores stored coordinates, which may come from an earlier list of places.
   const isThere = latitude === undefined || Number(latitude) === place?.coordinates.latitude;
   return place && isThere && place.label !== typed ? ` (${place.label})` : "";
 }

@@ -55,7 +55,7 @@ export function KeyDetails({ name, source }: { name: string; source: Source }) {
           </Switch>
           {typeof data.value === "string" && flagIn(data.value) && (
             <p class="hint">
-              This is a text. From 0.6.0 on, <code>state.flag</code> reads it as a boolean if its fallback is one.
+              This is a text. <code>state.flag</code> reads it as a boolean if its fallback is one.
             </p>
           )}
           {consistency === "stale" && <p class="hint">This value may be out of date, and writes fail.</p>}

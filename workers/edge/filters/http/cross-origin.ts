@@ -43,7 +43,6 @@ function corsFor(config: CorsConfig): MiddlewareHandler {
 
 export const crossOrigin: MiddlewareHandler<EdgeEnv> = (c, next) => {
   const { cors: config } = c.env.deployment.federation.settings.security;
-  // `cors` is absent from a configuration that an older build resolved.
   const applies = config && c.req.header("origin") !== undefined && c.req.header("upgrade") === undefined;
   return applies ? corsFor(config)(c, next) : next();
 };

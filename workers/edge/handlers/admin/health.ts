@@ -164,12 +164,11 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
       addressed === null
         ? await Promise.all([regionMemoryAt(hubs), sheddingBeside(reply.value.node_id, hubs)])
         : [null, []];
-    // Hubs of earlier releases do not report it.
-    const shedding = [...(reply.value.shedding ?? []), ...ofOthers];
+    const shedding = [...reply.value.shedding, ...ofOthers];
     return c.json({ ...reply.value, shedding, edge, region_memory, stored_copy: await describing }, 200);
   });
 
 async function sheddingBeside(hub: HubId, hubs: Hubs): Promise<Status["shedding"]> {
   const asked = await hubs.among(hubs.candidates.filter((other) => other !== hub)).askEach({ kind: "status" });
-  return asked.flatMap(({ reply }) => (reply.ok ? (reply.value.shedding ?? []) : []));
+  return asked.flatMap(({ reply }) => (reply.ok ? reply.value.shedding : []));
 }

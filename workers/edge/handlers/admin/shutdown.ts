@@ -26,10 +26,6 @@ const shutdownSchema = z
   })
   .openapi("Shutdown");
 
-/**
- * These are query parameters, because older builds would reject them as unknown body fields. They ignore the
- * parameters, and their drained hubs always stay drained after a restart.
- */
 const shutdownQuery = z.object({
   keep_drain: choice(["true", "false"]).optional().openapi({
     description: "true: a drained hub is still drained at its next start. By default it accepts work again",

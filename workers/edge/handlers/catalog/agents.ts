@@ -45,7 +45,7 @@ export const agentRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
   const socket = await socketOf(c, hubId);
   const headers = { [REQUEST_ID_HEADER]: c.env.caller.requestId };
   if (socket) return new Response(null, { status: 101, webSocket: socket, headers });
-  const detail = `Hub ${hubId} cannot accept agent connections right now (older build, or restarting). Retry.`;
+  const detail = `Hub ${hubId} cannot accept agent connections right now, because it is restarting. Retry.`;
   return sendProblem(
     c,
     { status: 503, code: "hub_outdated", detail, extra: { hub_id: hubId } },

@@ -183,7 +183,7 @@ export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
   if (!held?.synced || (c.env.sync.isRestored && holding.digests.length > 0)) return sendProblem(c, NOT_SYNCED);
   const { mirror, heardAt, splits } = held;
   const { missingHubs, mayLackRecords } = c.env.sync.catalog;
-  // An older caller would drop the clusters that it knows.
+  // A caller that ignores `synced` would drop the clusters that it knows.
   if (mayLackRecords && !accepts_partial && services.some((name) => [...mirror.clustersOffering(name)].length === 0))
     return sendProblem(c, refusePartial(missingHubs).problem);
   const namespaces = caller.namespaces ?? null;

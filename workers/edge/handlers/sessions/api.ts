@@ -152,7 +152,7 @@ function headersOf(
   if (retryKey !== null) headers.set("idempotency-key", retryKey);
   for (const [spelling, value] of Object.entries(own)) {
     const name = spelling.toLowerCase();
-    // Clients also read that list, and must not send an older hub a header that it refuses.
+    // Clients also read that list, and must not send a hub of 0.6.0 a header that it refuses.
     const isAllowed = REQUEST_HEADERS.has(name) || name === TOKEN_HEADER;
     if (!isAllowed || !HEADER_VALUE.test(value)) {
       const message = isAllowed

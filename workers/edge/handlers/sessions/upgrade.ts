@@ -40,7 +40,7 @@ export const upgradeToSession: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   } catch (error) {
     telemetry.log("warn", "hub_unreachable", { hub_id: hubId, error: String(error) });
   }
-  const detail = `Hub ${hubId} cannot accept a session now (too many sessions, older build, or restarting). Use HTTP.`;
+  const detail = `Hub ${hubId} cannot accept a session now (too many sessions, or restarting). Use HTTP.`;
   const problem = { status: 503, code: "session_unavailable", detail, extra: { hub_id: hubId } } as const;
   return sendProblem(c, problem, { "retry-after": "5" });
 };

@@ -118,7 +118,6 @@ class StateWatch implements Source {
     this.#poller.cancel();
   }
 
-  /** A hub of an older build reports neither `confirmed` nor `more`. */
   #take({ batch, revision, confirmed = true, more = false }: Page): EventBatch {
     this.#revision = revision;
     this.#cutOffAt = confirmed ? null : (this.#cutOffAt ?? Date.now());

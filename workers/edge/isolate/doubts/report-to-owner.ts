@@ -17,7 +17,6 @@ export async function reportToOwner(owner: HubId, clusters: readonly ClusterId[]
   const to = await locateHub(owner, deployment, hubs);
   if (!to) return;
   try {
-    // Older edges answer 404. That is harmless, because regular health checks still run.
     await callPeer(to, "doubts", { clusters }, by);
   } catch (error) {
     regionUnreachable(owner, error, telemetry, to.region);

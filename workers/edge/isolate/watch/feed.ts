@@ -24,7 +24,7 @@ export interface Hubs {
 /** Duration of a long poll. It also bounds the time to detect a frozen hub. */
 export const WAIT_MS: DurationMs = 5_000;
 const MARGIN_MS: DurationMs = 1_000;
-/** Minimum time between polls. It prevents a busy loop with older hubs, which reply immediately. */
+/** Minimum time between polls. It prevents a busy loop with a hub that replies immediately. */
 const PAUSE_MS: DurationMs = 100;
 /**
  * Waking a stream costs the runtime far more than one further event in it. With many watchers, polls are therefore further

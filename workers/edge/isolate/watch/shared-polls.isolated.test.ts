@@ -51,7 +51,7 @@ test("watchers of one prefix share a poll, and each gets the changes after its o
   expect(asked).toHaveLength(1);
 });
 
-test("a watcher polls for itself if it is behind, has another prefix or hub, or talks to an older build", async () => {
+test("a watcher polls for itself if it is behind, has another prefix or hub, or its token was not checked against the revocations", async () => {
   await waiting("a", 5);
   await waiting("behind", 4);
   await waiting("prefix", 5, { prefix: "k/" });

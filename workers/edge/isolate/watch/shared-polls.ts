@@ -106,8 +106,8 @@ export class Poller {
   }
 
   /**
-   * The last watcher of a poll ends it at the hub, and waits for that. If this request is lost, or the hub runs an older
-   * build, the poll ends at its deadline.
+   * The last watcher of a poll ends it at the hub, and waits for that. If this request is lost, the poll
+   * ends at its deadline.
    */
   cancel(): void {
     this.#isCancelled = true;

@@ -99,7 +99,7 @@ export const consequencesSchema = z
         added_ms: z.number().nullable().openapi({ description: "The change of the mean round trip" }),
         before: parts,
         after: parts,
-        by: z.object({ before: dividedBy, after: dividedBy }).optional().openapi({
+        by: z.object({ before: dividedBy, after: dividedBy }).openapi({
           description:
             "How clients are distributed. `score`: one cluster is best. `spread`: equal clusters share them by weight and free capacity. `room`: they spill from a full or failed cluster. Null: no cluster serves them",
         }),

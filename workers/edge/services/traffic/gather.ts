@@ -104,7 +104,7 @@ async function remotePart<Part>(
   const given = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]]));
   const instead = reading(c, `${path}?${new URLSearchParams(given)}`);
   const reply = await relay<Part>(c, hub, 0, { instead, withinMs });
-  // Any other refusal is about that edge, which may for example run an older build.
+  // Any other refusal is about that edge, and not about the query.
   return reply.ok || reply.problem.code === "too_many_rows" ? reply : null;
 }
 

@@ -97,8 +97,3 @@ test("AUDIT-12: the copy of an unreachable hub is listed, and the answer says wh
     gaps: [{ hub_id: "local-eu", reason: "unreachable" }],
   });
 });
-
-test("AUDIT-12: a hub without an archive is reported as outdated", async () => {
-  answerWithArchives(({ entries, next_cursor }) => ({ entries, next_cursor }));
-  expect((await audit()).reach.gaps.map(({ reason }) => reason)).toEqual(["outdated", "outdated"]);
-});

@@ -40,7 +40,7 @@ export function writeFromHere(
   return writeAll(entries.map(writeOf), atOnce);
 }
 
-/** If the region is gone or runs an older build, the hubs here find an owner for each remaining cluster. */
+/** If the region is gone or does not take them, the hubs here find an owner for each remaining cluster. */
 async function writeInRegion(c: HubContext, region: string, entries: readonly ClusterBackup[]): Promise<Reply<null>> {
   const hub = await membersOf(region, c.env.deployment, c.env.hubs).next();
   const sized = entries.map((entry) => ({ entry, characters: jsonBytes(entry) }));

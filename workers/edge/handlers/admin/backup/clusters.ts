@@ -99,7 +99,7 @@ function clusterBackup(cluster: Cluster): ClusterBackup {
     services: cluster.services.map((service) => fieldsOf(services.element.shape, service)),
   };
   const { maintenance, windows, declared } = cluster;
-  // An instance's own drain ends with its registration. A hub of an earlier release does not say who has drained.
+  // An instance's own drain ends with its registration.
   const draining = cluster.draining && cluster.drained_by !== "instance";
   return {
     registration: registration as Registration,

@@ -116,9 +116,5 @@ async function restoreElsewhere(
   const about = { format, version: saved.part ? 3 : 1, federation, federation_groups, created_at };
   const part = { ...about, groups: [saved], checksum: await checksumOf([saved]) };
   const reply = await askElsewhere<{ groups: [RestoredGroup] }>(c, saved.group, query, part);
-  if (!reply.ok) return reply;
-  const [restored] = reply.value.groups;
-  if (restored.proposals || !saved.proposals?.length) return answered(restored);
-  const detail = `${saved.group} runs a build that cannot restore proposals. Finish the update of the federation first.`;
-  return refused(409, "update_unfinished", detail, { group: saved.group });
+  return reply.ok ? answered(reply.value.groups[0]) : reply;
 }

@@ -17,7 +17,6 @@ export const registeredSchema = z
     ttl_ms: z.number().nullable(),
     registration: z
       .int()
-      .optional()
       .openapi({ description: "Identifies this registration in the If-Match of a removal" }),
     has_standby: hasStandby,
     spread_ms: spreadMs,
@@ -66,16 +65,15 @@ export const clusterSchema = z
     hub_id: z.string(),
     region: z.string(),
     state: z.enum(CLUSTER_STATES),
-    reason: z.string().optional().openapi({ description: "The reason for the cluster's state" }),
+    reason: z.string().openapi({ description: "The reason for the cluster's state" }),
     cause: z
       .enum(CAUSES)
-      .nullish()
+      .nullable()
       .openapi({ description: "Why the cluster is unhealthy. It is `heartbeat` whenever the TTL has run out" }),
     check_failing: z
       .boolean()
-      .optional()
       .openapi({ description: "True while the cluster is critical and fails its check or its probes" }),
-    state_since_at: z.iso.datetime().optional(),
+    state_since_at: z.iso.datetime(),
     failing_endpoints: z
       .array(z.object({ url: z.string(), reason: z.string(), services: z.array(z.string()).optional() }))
       .optional()
@@ -101,13 +99,13 @@ export const clusterSchema = z
       .datetime()
       .optional()
       .openapi({ description: "Present if the agent's token is about to expire" }),
-    draining: z.boolean().optional().openapi({ description: "True from a drain until the undrain" }),
+    draining: z.boolean().openapi({ description: "True from a drain until the undrain" }),
     drained_by: z
       .enum(["operator", "instance"])
-      .nullish()
+      .nullable()
       .openapi({ description: "`operator` if both have drained it" }),
-    instance_draining: z.boolean().optional().openapi({ description: "True while the instance's own drain lasts" }),
-    registration: z.number().optional().openapi({ description: "The identity of the present registration" }),
+    instance_draining: z.boolean().openapi({ description: "True while the instance's own drain lasts" }),
+    registration: z.number().openapi({ description: "The identity of the present registration" }),
     windows: z
       .array(windowSchema)
       .optional()
@@ -115,7 +113,7 @@ export const clusterSchema = z
     warnings: z.array(z.string()).optional().openapi({
       description: "After a change of the windows, what it has replaced and which clients would get no cluster",
     }),
-    deregister_after_ms: z.int().nullish().openapi({ description: "Null if the hub's setting applies. 0 means never" }),
+    deregister_after_ms: z.int().nullable().openapi({ description: "Null if the hub's setting applies. 0 means never" }),
     services: z.array(
       z.looseObject({
         name: z.string(),
@@ -212,7 +210,7 @@ export const registryStatusSchema = z
         clusters: z.int().nullable(),
         capacity: z.int().nullable(),
         load: z.number().nullable(),
-        draining: z.boolean().nullish(),
+        draining: z.boolean().nullable(),
         version: z.string().nullable(),
         data_centre: z.object({ code: z.string(), distance_km: z.int() }).optional().openapi({
           description:

@@ -128,7 +128,7 @@ export const decisionSchema = z
           example: ["Portland, ME, US"],
         }),
     }),
-    selection: selectionSchema.optional(),
+    selection: selectionSchema,
     active: z
       .object({
         epoch: z.int(),
