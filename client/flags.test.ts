@@ -77,8 +77,7 @@ test.each<[unknown, unknown, unknown]>([
   [{ a: 1 }, {}, { a: 1 }],
   ["any", null, "any"],
 ])("CLIENT-7: the value %j with the fallback %j is read as %j", async (value, fallback, expected) => {
-  const olderEdge: Reply = (url) => (url.includes("/flags/") ? problem(404, "not_found")() : Response.json({ value }));
-  for (const { mpreg } of [edgeWith(copy(value)), edgeWith(copy(value), {}, false), edgeWith(olderEdge)])
+  for (const { mpreg } of [edgeWith(copy(value)), edgeWith(copy(value), {}, false)])
     expect(await mpreg.state.flag("a/k", fallback)).toEqual(expected);
 });
 

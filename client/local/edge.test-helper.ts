@@ -76,7 +76,16 @@ export class TestEdge {
         splits,
         missing_hubs: this.missingHubs,
       };
-      return answered({ catalog: update, rules, revoked: { digest: revoked.length, keys: revoked }, wait_ms: 0 });
+      return answered({
+        catalog: update,
+        rules,
+        revoked: {
+          digest: revoked.length,
+          keys: revoked,
+          times: revoked.map(() => [Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER]),
+        },
+        wait_ms: 0,
+      });
     }
     if (request.kind !== "route") return revoked.length > 0 ? refused(401, "token_revoked", "revoked") : answered({});
     const config = { maxGraphCacheSize: 100 };

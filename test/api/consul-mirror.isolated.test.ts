@@ -18,16 +18,14 @@ const WEB = "/v1/health/service/web";
 let here: Env;
 let there: Env;
 let asked: Question["kind"][];
-let isOlderHub: boolean;
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"], now: Date.UTC(2026, 5, 1) });
-  [asked, isOlderHub] = [[], false];
+  asked = [];
   const ask = async (message: RpcMessage<Question>) => {
     const question = received(message);
     asked.push(question.kind);
-    const { mirror } = question.kind === "edge-sync" && isOlderHub ? question : { mirror: null };
-    return sent(hub.ask({ ...question, ...(mirror && { mirror: { ...mirror, withConsul: false } }) }));
+    return sent(hub.ask(question));
   };
   const stub = {
     ask,
@@ -128,13 +126,6 @@ test("a revoked token is refused at once, and with `stale` after the next sync",
   expect([await status(""), await status("stale")]).toEqual([403, 403]);
   await vi.advanceTimersByTimeAsync(REVOCATION_WAIT_MS);
   expect((await revoking).status).toBe(201);
-});
-
-test("a hub of the previous build, whose mirror lacks Consul's fields, answers look-ups itself", async () => {
-  isOlderHub = true;
-  await register(here, { ID: "one" });
-  expect((await send(here, `GET ${WEB}?stale`)).text).toContain('"ID":"one"');
-  expect(asked).toContain("cluster-list");
 });
 
 test("a blocking query wakes when only a service's metadata changes, and shares the mirror of routing", async () => {

@@ -37,7 +37,8 @@ async function outcome({ keys = [], warnings = [], audit = [], ...status }: Fede
     if (method === "GET") return [200, { keys: url.includes("eu") ? keys?.map((key) => ({ key })) : [] }];
     isChanged = true;
     const state = url.includes("proposals") ? "committed" : "left";
-    return [200, { hub_id: "hub", proposal_id: "1", state, votes: [], clusters: 0, coordinates: [] }];
+    const duties = { clusters: 0, coordinates: [], groups: [], requests: 0, handed_over: true };
+    return [200, { hub_id: "hub", proposal_id: "1", state, votes: [], ...duties }];
   };
   const printed = vi.spyOn(process.stderr, "write").mockClear().mockReturnValue(true);
   const { error } = await edge.run(...args);

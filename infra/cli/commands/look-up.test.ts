@@ -64,6 +64,7 @@ test.each([
   ["it is on a page that was not read", 200, "more", false],
 ])("the last other copy counts only if it is known to be healthy: %s", async (_, status, next_cursor, hasWritten) => {
   edge.says = ({ url }) => {
+    if (url === "/api/simulate") return [200, { warnings: [] }];
     if (url.includes("/traffic/use")) return [status, { views: [] }];
     const clusters = url.includes("state=passing") && !next_cursor ? [OTHER] : [];
     return [200, url.startsWith("/api/clusters?") ? { clusters, next_cursor } : CLUSTER];

@@ -6,6 +6,7 @@ const WEB = { namespace: "default", name: "web", state: "up", healthy: 0, affini
 const OVERVIEWS: Record<string, unknown> = {
   "/api/canaries": { canaries: [] },
   "/api/clusters": { clusters: [] },
+  "/api/status": { shedding: [] },
   "/api/active": { services: [] },
   "/api/sites": { sites: [], services: [WEB] },
   "/api/registry/status": { hubs: [], clusters: { total: 0, healthy: 0, draining: 0 }, services: 0 },

@@ -192,7 +192,7 @@ function envOf(world: EdgeWorld, region: string): Env {
   const stubOf = (hub: string) => ({
     ask: async (question: RpcMessage<Question>) => copied(await heard(hub, received(question))),
     gather: async () => undefined,
-    /** The response to a request without a peer token. Older builds also give it to agents. */
+    /** The response to a request without a peer token. */
     fetch: async () => Response.json({ code: "unauthenticated" }, { status: 401 }),
     askAll: (questions: readonly RpcMessage<Question>[]) =>
       Promise.all(questions.map(async (question) => copied(await heard(hub, received(question))))),

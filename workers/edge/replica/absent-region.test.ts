@@ -99,6 +99,9 @@ test.each(["returns", "is removed"])(
     expect((await edge(WATCH, { upTo: "complete" })).text).toContain('"synced":false');
     const slice = { protocol_version: NEWEST_VERSION, services: ["far"] };
     expect((await edge("/api/catalog/slice", { body: slice })).status).toBe(503);
+    expect((await edge("/api/catalog/slice", { body: { ...slice, protocol_version: 16 } })).json.code).toBe(
+      "client_too_old",
+    );
     expect((await edge("/api/catalog/slice", { body: { ...slice, accepts_partial: true } })).json.synced).toBe(false);
     expect((await edge("/admin/backup", { body: {} })).json).toMatchObject({ status: 503, region: "south" });
     for (const path of [

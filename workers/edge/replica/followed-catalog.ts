@@ -52,7 +52,6 @@ export class FollowedCatalog {
   readonly #uses = new BoundedMap<string, Use>(MAX_SERVICES + MAX_USED_SERVICES);
   #needsWhole = false;
   #synced = false;
-  #hasConsul = false;
   #revocations = 0;
   #cutOffSince: Millis | null = null;
   #sites: AnswerTo<"mirror">["sites"];
@@ -100,11 +99,6 @@ export class FollowedCatalog {
   /** When the hub lost the majority of the regions, or null if it reaches them. */
   get cutOffSince(): Millis | null {
     return this.#cutOffSince;
-  }
-
-  /** Whether the hub sends `metadata.consul`. */
-  get hasConsul(): boolean {
-    return this.#hasConsul;
   }
 
   /** The fingerprint of the hub's token revocations at the time of the last update. */
@@ -204,7 +198,6 @@ export class FollowedCatalog {
     this.#cutOffSince = answer.cut_off_since ?? null;
     this.#synced = answer.synced;
     this.missingHubs = answer.missing_hubs ?? this.inherited;
-    this.#hasConsul = answer.with_consul ?? false;
     this.#revocations = answer.revocations ?? this.#revocations;
     this.#sites = answer.sites;
     this.observer?.afterUpdate();

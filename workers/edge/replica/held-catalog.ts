@@ -14,8 +14,6 @@ export interface Held {
   /** Start time of the last complete sync. Other updates do not count, because they bring no rules of sites. */
   readonly heardAt: Millis;
   readonly synced: boolean;
-  /** Whether the mirror has `metadata.consul`. */
-  readonly hasConsul: boolean;
   readonly splits: Splits;
 }
 
@@ -40,10 +38,10 @@ export class HeldCatalog {
   }
 
   noteSync(heardAt: Millis): void {
-    const { mirror, synced, hasConsul, splits } = this.#catalog;
+    const { mirror, synced, splits } = this.#catalog;
     const known = this.#held?.mirror === mirror ? this.#held.router : null;
     known?.review();
-    this.#held = mirror && { mirror, router: known ?? this.#routerOver(mirror), heardAt, synced, hasConsul, splits };
+    this.#held = mirror && { mirror, router: known ?? this.#routerOver(mirror), heardAt, synced, splits };
   }
 
   #routerOver(catalog: Mirror): Router {

@@ -177,13 +177,14 @@ export class Replica {
   export(): Copy | null {
     const { held, catalog } = this;
     if (!held?.synced) return null;
-    const { mirror, heardAt, splits, hasConsul } = held;
+    const { mirror, heardAt, splits } = held;
     const { sites, cutOffSince } = catalog;
     const status = {
       synced: true,
       lacks: catalog.inherited,
       missing_hubs: catalog.missingHubs,
-      with_consul: hasConsul,
+      // An edge of 0.6.0 answers Consul's look-ups only from a copy that says so.
+      with_consul: true,
       splits,
       revocations: this.fingerprint ?? 0,
     };

@@ -18,7 +18,7 @@ export function mirrorFor({ env }: ApiCall, maxAgeMs: DurationMs): Awaitable<Mir
   if (env.addressed !== null) return null;
   return andThen(env.checkedMirror(maxAgeMs), ({ held, verdict }) => {
     if (held && verdict === "revoked") throw new NativeError(TOKEN_REVOKED.problem);
-    if (!held?.synced || !held.hasConsul || (verdict !== "valid" && verdict !== "unnamed")) return null;
+    if (!held?.synced || (verdict !== "valid" && verdict !== "unnamed")) return null;
     const { mirror } = held;
     // Local hubs lack the metadata of other regions' clusters, so they count only at an edge that has no other hubs.
     const isFullest = mirror.hub(mirror.hubId)?.tier !== "local" || env.hubs.candidates.at(-1) === mirror.hubId;

@@ -203,7 +203,7 @@ export interface RegistryAnswers {
   "service-get": ServiceDetail;
   "cluster-register": Pick<ClusterAnswer, "cluster_id" | "hub_id" | "ttl_ms"> & {
     readonly catalog_version: number;
-    readonly registration?: number;
+    readonly registration: number;
     readonly has_standby?: boolean;
     readonly spread_ms?: number;
   };

@@ -33,6 +33,7 @@ test.each([
   const other = { ...own, ...times, cluster_id: "b", hub_id: "eu", health_check: {}, ...fields };
   edge.says = ({ url }) => {
     if (url.startsWith("/hubs/eu/api/traffic/use?cluster=b")) return [200, { views: [{ readiness }] }];
+    if (url === "/api/simulate") return [200, { warnings: [] }];
     const clusters = url.includes("state=passing") ? [own, other] : [];
     return [200, url === "/api/clusters/a" ? own : { clusters, next_cursor: null }];
   };

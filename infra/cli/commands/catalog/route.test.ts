@@ -17,6 +17,7 @@ const decision = {
   service: "checkout",
   chosen,
   alternatives: [],
+  selection: { by: "score", reason: "it has the best score" },
   path: ["local-lon"],
   path_latency_ms: null,
   catalog_version: 7,

@@ -7,6 +7,8 @@ test("simulate prints moved traffic, full clusters and unserved requests", async
   edge.says = () => [
     200,
     {
+      loads: [],
+      uncounted_regions: [],
       moves: [
         {
           from: "lon-1",
@@ -44,7 +46,10 @@ test("simulate says which part goes to clusters that are not named", async () =>
   const move = { from: "London", service: "checkout", in_flight: 40, before: { "lon-1": 1 }, after: { "par-1": 0.3 } };
   const latency = { mean: 1, p95: 1 };
   const latency_ms = { before: latency, after: latency };
-  edge.says = () => [200, { moves: [move], filled: [], unserved: { before: 0, after: 0 }, latency_ms }];
+  edge.says = () => [
+    200,
+    { loads: [], uncounted_regions: [], moves: [move], filled: [], unserved: { before: 0, after: 0 }, latency_ms },
+  ];
   expect((await edge.run("simulate", "--fail", "lon-1")).out).toContain("others 70%, par-1 30%");
 });
 
@@ -57,7 +62,14 @@ test("simulate requires a scenario and a valid demand", async () => {
 test("simulate supposes new clusters, with a capacity or without", async () => {
   edge.says = () => [
     200,
-    { moves: [], filled: [], unserved: { before: 0, after: 0 }, latency_ms: { before: {}, after: {} } },
+    {
+      loads: [],
+      uncounted_regions: [],
+      moves: [],
+      filled: [],
+      unserved: { before: 0, after: 0 },
+      latency_ms: { before: {}, after: {} },
+    },
   ];
   const added = ["new-1:eu-west:checkout:500", "new-2:eu-west:search,new-3:eu-west:orders@2.1.0:500"];
   expect((await edge.run("simulate", "--add", ...added)).error).toBeNull();
@@ -79,7 +91,14 @@ test("simulate finds names in another letter case, and suggests others", async (
     { id: "hub-1", region: "eu-west" },
     { id: "lon-1", region: "eu-west" },
   ];
-  const nothing = { moves: [], filled: [], unserved: { before: 0, after: 0 }, latency_ms: { before: {}, after: {} } };
+  const nothing = {
+    loads: [],
+    uncounted_regions: [],
+    moves: [],
+    filled: [],
+    unserved: { before: 0, after: 0 },
+    latency_ms: { before: {}, after: {} },
+  };
   edge.says = ({ url, body }) => {
     if (url === "/api/topology") return [200, { nodes }];
     const { fail } = body as { fail: string[] };

@@ -2,6 +2,8 @@ import { expect, test } from "vitest";
 import { testEdge } from "../edge.test-helper.ts";
 
 const edge = testEdge();
+
+const NO_SHEDDING = { shedding: [] };
 const hub = (hub_id: string, tier: string, region: string, state = "alive") => ({
   hub_id,
   tier,
@@ -52,7 +54,7 @@ async function groupsShown(columns: number, consensus = CONSENSUS): Promise<stri
     if (IS_LIST.test(url)) return NOTHING_LISTED;
     if (url === "/api/registry/status") return [200, REGISTRY];
     const [, id = ""] = /^\/hubs\/(.+)\/api\/status$/.exec(url) ?? [];
-    return [200, { consensus: consensus[id] }];
+    return [200, { ...NO_SHEDDING, consensus: consensus[id] }];
   };
   process.env.COLUMNS = String(columns);
   const { out } = await edge.run("status");
@@ -98,7 +100,7 @@ test("cluster health is unknown for a region without a live hub", async () => {
   const told = (region: string) => ({ region, hubs: 1, clusters: 8, healthy: 8, services: [], updated_at: "12:00" });
   edge.says = ({ url }) => {
     if (IS_LIST.test(url)) return NOTHING_LISTED;
-    return [200, url === "/api/registry/status" ? { ...REGISTRY, summaries: [told("eu"), told("ap")] } : {}];
+    return [200, url === "/api/registry/status" ? { ...REGISTRY, summaries: [told("eu"), told("ap")] } : NO_SHEDDING];
   };
   const { out } = await edge.run("status");
   expect(out).toMatch(/^REGION +HUBS ALIVE +HEALTHY/m);
@@ -117,7 +119,7 @@ test("a draining hub is marked, and a stopped hub shows no clusters", async () =
   const gone = { ...hub("r-eu", "regional", "eu", "left"), clusters: 2 };
   edge.says = ({ url }) => {
     if (IS_LIST.test(url)) return NOTHING_LISTED;
-    return [200, url === "/api/registry/status" ? { ...REGISTRY, hubs: [drained, gone] } : {}];
+    return [200, url === "/api/registry/status" ? { ...REGISTRY, hubs: [drained, gone] } : NO_SHEDDING];
   };
   const { out } = await edge.run("status");
   expect(out).toMatch(/r-us .* draining .* 2\/100 /);
@@ -131,7 +133,7 @@ test("status names the critical clusters, with the reason that their hub gives",
     if (url === "/api/registry/status") return [200, { ...REGISTRY, clusters: { total: 2, healthy: 1, draining: 0 } }];
     if (url.startsWith("/api/clusters?state=critical"))
       return [200, { clusters: [{ cluster_id: "shop-1", region: "us", reason, services: [] }], next_cursor: null }];
-    return [200, { consensus: {} }];
+    return [200, { ...NO_SHEDDING, consensus: {} }];
   };
   expect((await edge.run("status")).out).toContain(`critical clusters\nshop-1 in us: ${reason}`);
   const { critical } = JSON.parse((await edge.run("status", "--json")).out);
@@ -146,7 +148,7 @@ test("status names the agents whose tokens expire, the earliest first", async ()
   edge.says = ({ url }) => {
     if (url === "/api/clusters?agent_token=expiring") return [200, { clusters, next_cursor: null }];
     if (IS_LIST.test(url)) return NOTHING_LISTED;
-    return [200, url === "/api/registry/status" ? REGISTRY : { consensus: {} }];
+    return [200, url === "/api/registry/status" ? REGISTRY : { ...NO_SHEDDING, consensus: {} }];
   };
   expect((await edge.run("status")).out).toMatch(/\nb: its token expired at 2001.*\na: its token expires at 2999/);
 });
@@ -159,7 +161,7 @@ test("LAT-5: status names the hubs that run far from their declared place", asyn
   ];
   edge.says = ({ url }) => {
     if (IS_LIST.test(url)) return NOTHING_LISTED;
-    return [200, url === "/api/registry/status" ? { ...REGISTRY, hubs } : { consensus: {} }];
+    return [200, url === "/api/registry/status" ? { ...REGISTRY, hubs } : { ...NO_SHEDDING, consensus: {} }];
   };
   const { out } = await edge.run("status");
   expect(out.match(/.* runs in .*/g)).toEqual(["far runs in MIA, 6570 km from its coordinates"]);
@@ -184,7 +186,7 @@ test("LOAD-9: status says once what each hub sheds", async () => {
     if (url === "/api/registry/status") return [200, REGISTRY];
     if (url === "/api/status")
       return [200, { shedding: [shed, { ...shed, hub_id: "l-us", refused_by: "hub", priority: "listing" }] }];
-    return [200, url.startsWith("/hubs/r-us/") ? { shedding: [shed] } : {}];
+    return [200, url.startsWith("/hubs/r-us/") ? { shedding: [shed] } : NO_SHEDDING];
   };
   const { out } = await edge.run("status");
   expect(out.split("shedding load\n")[1]?.split("\n").slice(0, 3)).toEqual([
@@ -199,7 +201,7 @@ test("ROUTE-100: status says what a region's stored copy leaves out, and nothing
   const statusWith = async (stored_copy: object) => {
     edge.says = ({ url }) => {
       if (IS_LIST.test(url)) return NOTHING_LISTED;
-      return [200, url === "/api/registry/status" ? REGISTRY : { region: "us", stored_copy }];
+      return [200, url === "/api/registry/status" ? REGISTRY : { ...NO_SHEDDING, region: "us", stored_copy }];
     };
     return (await edge.run("status")).out;
   };
@@ -227,7 +229,7 @@ test("211 hubs fit on a screen as a tree that shows the faulty ones, and --all l
   const registry = { ...REGISTRY, hubs: [...regions.flat(), hub("g", "global", "area9")], summaries };
   edge.says = ({ url }) => {
     if (IS_LIST.test(url)) return NOTHING_LISTED;
-    return [200, url === "/api/registry/status" ? registry : { consensus: { global: group({}) } }];
+    return [200, url === "/api/registry/status" ? registry : { ...NO_SHEDDING, consensus: { global: group({}) } }];
   };
   const { out } = await edge.run("status");
   expect(out.split("\n").length).toBeLessThanOrEqual(24);
@@ -245,7 +247,7 @@ test.each([
   edge.says = ({ url }) => {
     if (IS_LIST.test(url)) return NOTHING_LISTED;
     if (url.startsWith("/api/state")) return [200, { keys: [{ key: "mpreg/regions/ap", value: { state } }] }];
-    if (url !== "/api/registry/status") return [200, { consensus: {} }];
+    if (url !== "/api/registry/status") return [200, { ...NO_SHEDDING, consensus: {} }];
     return [200, { ...REGISTRY, hubs: [hub("g", "global", "us"), hub("r-ap", "regional", "ap", "left")] }];
   };
   expect((await edge.run("status")).error).toBeNull();
@@ -255,7 +257,9 @@ test.each([
 test("status warns from 80 % of a limit at which registrations are refused", async () => {
   const limits = { catalog_space: { used: 26 * 2 ** 20, max: 32 * 2 ** 20 }, cluster_slots: { used: 79, max: 100 } };
   edge.says = ({ url }) =>
-    IS_LIST.test(url) ? NOTHING_LISTED : [200, url === "/api/registry/status" ? REGISTRY : { consensus: {}, limits }];
+    IS_LIST.test(url)
+      ? NOTHING_LISTED
+      : [200, url === "/api/registry/status" ? REGISTRY : { ...NO_SHEDDING, consensus: {}, limits }];
   const { out } = await edge.run("status");
   expect(out).toContain("catalog_space: 81 % used (26.0 of 32.0 MiB). Remove clusters");
   expect(out).not.toContain("cluster_slots");
@@ -267,7 +271,7 @@ test("status names a copy that has lost its visitors, although all clusters pass
   edge.says = ({ url }) => {
     if (url.endsWith("endpoints=sick")) return [200, { clusters: [{ cluster_id: "a", sick_endpoints }] }];
     if (IS_LIST.test(url)) return NOTHING_LISTED;
-    return [200, url === "/api/registry/status" ? REGISTRY : {}];
+    return [200, url === "/api/registry/status" ? REGISTRY : NO_SHEDDING];
   };
   const text = (await edge.run("status")).out.replace(/\s+/g, " ");
   expect(text).toContain("1 with sick endpoints");

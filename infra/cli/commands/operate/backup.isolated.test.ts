@@ -35,10 +35,22 @@ test("a backup replaces neither its key nor a join file, and an empty one no dat
     const keys = names.map((key) => ({ key, value: 1 }));
     const groups = [{ group: "global", revision: 1, taken_at: at, keys, leased_keys: 0 }];
     const about = { format: "mpreg-backup", version: 1, federation: "f", federation_groups: ["global"] };
-    edge.says = ({ text }) =>
-      text.includes("sections")
-        ? [400, { status: 400, code: "invalid_request" }]
-        : [200, { ...about, created_at: at, groups, checksum: checksumOf(groups) }];
+    edge.says = ({ url, text }) => {
+      // An edge of 0.6.0 has no route for pages.
+      if (url !== "/admin/backup") return [404, { status: 404, code: "not_found" }];
+      const asked: { groups: string[]; sections: string[] } = JSON.parse(text);
+      const taken = asked.groups.length > 0 ? groups : [];
+      const empty = {
+        cursor: null,
+        next_cursor: null,
+        entries: [],
+        left_out: 0,
+        failed_hubs: [],
+        checksum: checksumOf([null, null, []]),
+      };
+      const sections = Object.fromEntries(asked.sections.map((name) => [name, empty]));
+      return [200, { ...about, created_at: at, groups: taken, checksum: checksumOf(taken), ...sections }];
+    };
     return (await edge.run("backup", path, "--key-file", keyFile)).error?.message;
   };
   expect(await backUp(keyFile, "a")).toContain("is not a backup");

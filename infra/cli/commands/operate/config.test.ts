@@ -12,6 +12,7 @@ let agreed: unknown;
 function inForce(splits: object, source: "agreed" | "file"): void {
   agreed = source === "agreed" ? { routing: { splits } } : {};
   edge.says = ({ url, body }) => {
+    if (url === "/api/simulate") return [200, { warnings: [] }];
     if (url === "/api/consensus/proposals") agreed = (body as { value: unknown }).value;
     const services = OFFERED.map((key) => key.split("/")).map(([namespace, name]) => ({ namespace, name }));
     const offered_by = services.filter(({ name }) => url === `/api/services/${name}`);

@@ -15,6 +15,7 @@ const verbs = () => edge.asked.map(({ url }) => url).filter((url) => url.include
 test("drain takes the hubs of a region and follows them until others have taken over what they can", async () => {
   let clusters = 2;
   edge.says = ({ method, url }) => {
+    if (url === "/api/simulate") return [200, { warnings: [] }];
     if (method === "GET") return [200, { hubs: HUBS }];
     const hub_id = url.split("/")[2];
     const rest = hub_id === "local-lon" ? clusters-- : 0;
@@ -27,9 +28,9 @@ test("drain takes the hubs of a region and follows them until others have taken 
 });
 
 test("shutdown passes the timeout and prints the notified hubs", async () => {
-  edge.says = ({ method }) =>
-    method === "GET"
-      ? [200, { hubs: HUBS, keys: [] }]
+  edge.says = ({ method, url }) =>
+    method === "GET" || url === "/api/simulate"
+      ? [200, { hubs: HUBS, keys: [], warnings: [] }]
       : [202, { hub_id: "local-nyc", state: "left", clusters: 0, groups: [], requests: 0, told: ["regional-us"] }];
   const { out } = await edge.run("shutdown", "local-nyc", "--wait", "--timeout", "5s");
   expect(out).toBe("local-nyc left; told regional-us\n\nnpx --no-install mpreg undrain local-nyc brings it back\n");
@@ -47,7 +48,7 @@ test("for a hub that left, other commands suggest undrain", async () => {
   edge.says = ({ method }) =>
     method === "GET"
       ? [200, { hubs: [{ ...HUBS[0], state: "left" }] }]
-      : [200, { hub_id: "local-lon", draining: false, clusters: 0, coordinates: [] }];
+      : [200, { hub_id: "local-lon", draining: false, clusters: 0, coordinates: [], groups: [], handed_over: false }];
   const { error } = await edge.run("drain", "local-lon", "--state-dir", "elsewhere");
   expect(error?.message).toContain("npx --no-install mpreg undrain local-lon --state-dir elsewhere");
   expect((await edge.run("undrain", "local-lon")).error).toBeNull();

@@ -97,12 +97,6 @@ test("--without also skips the clusters of a region", async () => {
   expect(edge.asked[0]?.body).toMatchObject({ clusters: { entries: [{ registration: { region: "us-east" } }] } });
 });
 
-test("an older build is not given the chance to skip clusters and eventual keys silently", async () => {
-  edge.says = () => [400, { code: "invalid_request", errors: [{ path: "version", message: "expected 1" }] }];
-  expect((await edge.run("restore", await withSections())).error?.message).toContain("older build");
-  expect(edge.asked).toMatchObject([{ body: { version: 2 } }]);
-});
-
 test("--only sends one region's group, and nothing that --replace could delete elsewhere", async () => {
   edge.says = () => [200, { groups: [] }];
   for (const path of [file, await withSections()])

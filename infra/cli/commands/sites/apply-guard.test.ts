@@ -7,6 +7,8 @@ import { runGuarded } from "../guarded.test-helper.ts";
 
 const edge = testEdge();
 
+const NO_FINDINGS = { unserved: [], failing: [], pending: [], revived: [], dropped_hosts: [] };
+
 const setting = (to: string) => [
   { action: "change", kind: "service", name: "web", fields: [{ field: "timeout", from: "30s", to }] },
 ];
@@ -23,7 +25,7 @@ test.each([
   const file = join(folder, "sites.yaml");
   await writeFile(file, "namespace: shop\nservices: []\n");
   const versions = [{ version: 3, applied_by: "ada", restores }, { version: 2 }];
-  const answer = { namespace: "shop", changed: true, unserved: [], failing: [], pending: [], versions };
+  const answer = { namespace: "shop", changed: true, ...NO_FINDINGS, versions };
   edge.says = ({ url }) => [200, { ...answer, changes: setting(url.includes("rollback") ? "1s" : value) }];
   const { messages } = await runGuarded(edge, "apply", file, "--state-dir", folder, ...flags);
   const writes = edge.asked.filter(({ method, text }) => method === "POST" && !text.includes('"dry_run":true'));
@@ -39,7 +41,7 @@ test.each([
   ],
 ])("a registered cluster gets a new secret header only with consent: %j", async (flags, allow) => {
   const recipients = [{ cluster_id: "early", services: ["web"], endpoints: ["https://early.example"] }];
-  const answer = { namespace: "default", changed: true, changes: [], failing: [], unserved: [], pending: [] };
+  const answer = { namespace: "default", changed: true, changes: [], ...NO_FINDINGS };
   edge.says = () => [200, { ...answer, recipients }];
   const { messages } = await runGuarded(edge, "rollback", "--json", ...flags);
   expect(messages).toContain("early at https://early.example would get the request_headers of web");

@@ -10,7 +10,7 @@ test.each([
   ["affinity", "cookie", [], false],
 ])("a change of %s to %s %j waits until the edges know of it: %s", async (field, to, flags, waits) => {
   const changes = [{ action: "change", kind: "service", name: "db", fields: [{ field, from: null, to }] }];
-  const lists = { failing: [], unserved: [], pending: [] };
+  const lists = { failing: [], unserved: [], pending: [], revived: [], dropped_hosts: [] };
   edge.says = () => [200, { namespace: "default", version: 2, changed: true, changes, spread_ms: 1, ...lists }];
   const { out } = await runGuarded(edge, "rollback", "--yes", "--json", ...flags);
   expect(JSON.parse(out)).toMatchObject({ version: 2 });

@@ -14,7 +14,7 @@ function holds(present: object, key = "k"): void {
 test.each<[object, string[], string]>([
   [{ value: false }, ["flase"], "k holds a boolean, and would hold a text, which an if counts as true"],
   [{ value: true }, [""], "which an if counts as false"],
-  [{ value: true }, ["off"], "Only state.flag of 0.6.0 or later reads it as false"],
+  [{ value: true }, ["off"], "Only state.flag reads it as false"],
   [{ value: false }, ["True"], "To keep the type, write true."],
   [{ value: "off" }, ["open"], "k holds the text off, and would hold another text, which an if counts as true"],
   [{ value: "2.10" }, ["2.11"], "To store a text, add --as-text"],

@@ -53,7 +53,7 @@ function edge(open = "/api/route, /proxy"): Env {
     question.kind === "edge-sync"
       ? answered({
           catalog: question.mirror && { ...source.since(question.mirror), synced: true },
-          revoked: { digest: 0, keys: [] },
+          revoked: { digest: 0, keys: [], times: [] },
           wait_ms: 0,
         })
       : replyTo(question);
