@@ -14,6 +14,8 @@ import { PATIENCE_MS } from "./questions.ts";
 const HUBS = ["old", "new"] as const;
 type Hub = (typeof HUBS)[number];
 const HOUR_MS = 3_600_000;
+/** Packages of the previous release that its nodes do not load. */
+const ONLY_FOR_ITS_TESTS = ["undici-7"];
 
 function listPackages(root: string): string[] {
   const { dependencies, devDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
@@ -30,7 +32,7 @@ test("decisions and keys pass between the previous release and this build, and o
     rmSync(released, { recursive: true, maxRetries: 5 });
   });
   // A package that is merely left over in node_modules would be missing on a new machine.
-  const needed = listPackages(released);
+  const needed = listPackages(released).filter((name) => !ONLY_FOR_ITS_TESTS.includes(name));
   expect(listPackages(join(import.meta.dirname, "../.."))).toEqual(expect.arrayContaining(needed));
 
   const ports = { old: await freePort(), new: await freePort() };
