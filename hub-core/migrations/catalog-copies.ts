@@ -27,7 +27,7 @@ interface StoredSnapshot extends OldCopy {
 const LAST_CHANGE = 16;
 
 const { cluster, links, latency } = ITEM_VARIANTS;
-const oldItem = union({
+export const oldItem = union({
   ...ITEM_VARIANTS,
   cluster: variant(cluster.tag, { ...cluster.fields, record: union({ cluster: oldCluster }) }),
   links: variant(links.tag, { ...links.fields, record: union({ links: oldLinks }) }),

@@ -8,6 +8,7 @@ import { decodeItems, type Item, Mirror, toStoredMirror } from "../../hub-core/c
 import { RECORD_KINDS } from "../../hub-core/features.ts";
 import { migrateSlice, migrateSnapshot } from "../../hub-core/migrations/catalog-copies.ts";
 import { migrateRecords, type RecordRow, rowOf } from "../../hub-core/migrations/record-rows.ts";
+import { keepDecisions, replayKept } from "../../hub-core/services/incidents/kept-decisions.ts";
 import { checkOut } from "../planet/check-out.ts";
 
 /** The last release that could encode every earlier version. */
@@ -28,6 +29,7 @@ describe.skipIf(isMissing)("with the code of 0.6.0", async () => {
     ...(await load("hub-core/catalog/registry/records/last-run.ts")),
     ...(await load("hub-core/catalog/registry/records/own-log.ts")),
     ...(await load("hub-core/features.ts")),
+    ...(await load("hub-core/services/incidents/kept-decisions.ts")),
     ...(await load("test/released/wire-samples.ts")),
   };
   const kinds = new old.Kinds(old.RECORD_KINDS);
@@ -160,5 +162,25 @@ describe.skipIf(isMissing)("with the code of 0.6.0", async () => {
     const stored = toStoredMirror(mirror);
     expect(stored).not.toHaveProperty("supplement");
     expect({ ...new old.Mirror(stored).cluster("a").record }).toEqual(bodyOf("cluster"));
+  });
+
+  test("WIRE-16: each build replays the decisions in the other's incident, and in one of version 9", () => {
+    const services = [{ ...old.RECORDS.cluster.sample.services[0], load: 0, demand: 0 }];
+    const healthy = { ...old.CLUSTER_DEFAULTS, namespace: "i", endpoints: [{ url: "http://a", weight: 1 }], services };
+    const items = [ITEMS[0], { kind: "cluster", owner: "h", vouched: true, record: bodyOf("cluster", healthy) }];
+    const about = { hub_id: "h", protocol_version: VERSION, version: 1, network_version: 1, changed_at: 1 };
+    const answer = { ...about, whole: old.encodeItems(items, VERSION), changes: new Uint8Array() };
+    const position = { ...place.coordinates, source: "query" } as const;
+    const filters = { tags: [], version: null, jurisdiction: null, exclude: [], sticky: null, maxAgeMs: null };
+    const asked = { decisionId: "d", service: "e", namespace: "i", limit: 3, explain: true, strategy: "best" } as const;
+    const questions = [{ ...asked, ...filters, position }];
+    const earlier = old.keepDecisions(new old.Mirror(answer), "h", questions, 50);
+    const later = keepDecisions(new Mirror(answer), "h", questions, 50);
+    const first = { ...earlier, protocol: 9, sections: [base64Of(items, 9)] };
+    const chosen = { ok: true, value: { chosen: { cluster_id: "a" } } };
+    expect(earlier.decisions).toMatchObject([{ chosen: "a" }]);
+    expect(replayKept(earlier, earlier.decisions[0].question)).toMatchObject(chosen);
+    expect(replayKept(first, JSON.stringify(questions[0]))).toMatchObject(chosen);
+    expect(old.replayKept(later, later?.decisions[0]?.question)).toMatchObject(chosen);
   });
 });
