@@ -1,5 +1,6 @@
 /** Runs a few hubs with reliable links on virtual time, for unit tests. */
 
+import { SmallWorld } from "../../test/simulation/small-world.ts";
 import { Storage } from "../../test/simulation/storage.ts";
 import { type Federation, hubConfigOf, parseFederationFile } from "../base/config/index.ts";
 import type { HubId, HubIdentity, Millis, Tier } from "../base/types.ts";
@@ -40,14 +41,7 @@ export const TWO_REGIONS: readonly WorldHub[] = [
   { id: "l-west-1", region: "west", tier: "local", parent: "r-west" },
 ];
 
-interface Scheduled {
-  readonly at: Millis;
-  readonly order: number;
-  readonly hub: HubId;
-  readonly event: HubEvent;
-}
-
-export class HubWorld {
+export class HubWorld extends SmallWorld {
   readonly hubs = new Map<HubId, Hub>();
   /** Every step so far, with its hub, time, event and effects. */
   readonly trace: { readonly hub: HubId; readonly at: Millis; readonly event: HubEvent; readonly effects: Effect[] }[] =
@@ -57,7 +51,6 @@ export class HubWorld {
   island: ReadonlySet<HubId> = new Set();
   /** Cuts single pairs of hubs in the same way. */
   isCut: (a: HubId, b: HubId) => boolean = () => false;
-  now: Millis = 1_000_000;
   /** How far the clocks of single hubs are ahead of `now` in their steps. */
   readonly aheadMs: Record<HubId, number> = {};
   answerCheck: (clusterId: string, url: string) => CheckOutcome = () => ({
@@ -71,11 +64,12 @@ export class HubWorld {
   readonly #options: Partial<HubOptions>;
   readonly #federation: Federation;
   readonly #ends = new Map<LinkId, { readonly owner: HubId; readonly other: LinkId }>();
-  #queue: Scheduled[] = [];
-  #order = 0;
+  /** Counts each hub's restarts. Events for an earlier process are dropped. */
+  readonly #restarts = new Map<HubId, number>();
   #nextLink = 1;
 
   constructor(hubs: readonly WorldHub[], options: Partial<HubOptions> = {}) {
+    super(1_000_000, { delay: () => HOP_MS, lost: (from, to) => this.#isCut(from, to) });
     this.#options = options;
     this.#federation = federationOf(hubs);
     for (const { id } of hubs) this.boot(id, EMPTY);
@@ -152,28 +146,14 @@ export class HubWorld {
   /** Kills a hub and starts it from its storage. */
   restart(id: HubId, more: Partial<HubOptions> = {}): void {
     this.kill(id);
-    this.#queue = this.#queue.filter(({ hub }) => hub !== id);
+    this.#restarts.set(id, (this.#restarts.get(id) ?? 0) + 1);
     this.boot(id, storedAfter(this.trace.flatMap(({ hub, effects }) => (hub === id ? effects : []))), undefined, more);
   }
 
   /** Sets the clock of every hub. Timers and messages keep their delays. A step back restarts the hubs (HUB-6). */
   stepClock(byMs: number): void {
-    this.now += byMs;
-    this.#queue = this.#queue.map((each) => ({ ...each, at: each.at + byMs }));
+    this.clock.shift(byMs);
     if (byMs < 0) for (const id of [...this.hubs.keys()]) this.restart(id);
-  }
-
-  run(forMs: number): void {
-    const until = this.now + forMs;
-    for (;;) {
-      this.#queue.sort((a, b) => a.at - b.at || a.order - b.order);
-      const next = this.#queue[0];
-      if (!next || next.at > until) break;
-      this.#queue.shift();
-      this.now = next.at;
-      this.#step(next.hub, next.event);
-    }
-    this.now = until;
   }
 
   #step(id: HubId, event: HubEvent): void {
@@ -240,8 +220,8 @@ export class HubWorld {
     const other = this.#ends.get(link)?.other;
     const end = other === undefined ? undefined : this.#ends.get(other);
     const owner = this.#ends.get(link)?.owner;
-    if (end && other !== undefined && owner !== undefined && !this.#isCut(owner, end.owner))
-      this.#schedule(HOP_MS, end.owner, event(other));
+    if (!end || other === undefined || owner === undefined) return;
+    this.network.send(owner, end.owner, 0, this.#delivery(end.owner, event(other)));
   }
 
   #isCut(a: HubId, b: HubId): boolean {
@@ -249,7 +229,14 @@ export class HubWorld {
   }
 
   #schedule(afterMs: number, hub: HubId, event: HubEvent): void {
-    this.#queue.push({ at: this.now + Math.max(0, afterMs), order: this.#order++, hub, event });
+    this.clock.after(afterMs, this.#delivery(hub, event));
+  }
+
+  #delivery(hub: HubId, event: HubEvent): () => void {
+    const restarts = this.#restarts.get(hub);
+    return () => {
+      if (this.#restarts.get(hub) === restarts) this.#step(hub, event);
+    };
   }
 }
 

@@ -3,7 +3,7 @@
  * through the real codec.
  */
 
-import FlatQueue from "flatqueue";
+import { decodeMessage, encodeMessage, SmallWorld } from "../../../test/simulation/small-world.ts";
 import type { LimitsConfig, RegistryConfig } from "../../base/config/hub-config.ts";
 import { LocalHealth } from "../../base/load/local-health.ts";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
@@ -20,10 +20,8 @@ import { Random } from "../../base/random.ts";
 import { Metrics } from "../../base/telemetry/metrics.ts";
 import { downGroupOf, type GroupId, type HubId, type HubIdentity, type Millis, upGroupOf } from "../../base/types.ts";
 import type { MemberState, Rumor } from "../../base/wire/catalog.ts";
-import { decode, encode } from "../../base/wire/codec.ts";
-import { type Message, message as messageCodec } from "../../base/wire/messages.ts";
+import type { Message } from "../../base/wire/messages.ts";
 import type { RecordKind } from "../../base/wire/record-kind.ts";
-import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { RECORD_KINDS } from "../../features.ts";
 import type { Assign, Assigned } from "./owned/assignments.ts";
 import { testConfig } from "./planet.test-helper.ts";
@@ -68,14 +66,10 @@ const SUSPICION_MS = 1_000;
 const SILENT_DEATH_MS = 4_000;
 const REPAIR_MS = 1_000;
 const CHECK_MS = 10;
-/** Detects a busy loop, in which a deadline stays due without time advancing. */
-const MAX_STEPS_PER_INSTANT = 500_000;
 
-export class World {
+export class World extends SmallWorld<Node> {
   readonly nodes = new Map<HubId, Node>();
   readonly #options: WorldOptions;
-  readonly #queue = new FlatQueue<() => void>();
-  now: Millis = 1_000_000;
   /** Determines the result of each health check. Tests replace it. */
   outcome: (clusterId: string, url: string, by: HubId) => CheckOutcome = () => ({
     kind: "answered",
@@ -87,6 +81,7 @@ export class World {
   readonly health = new LocalHealth();
 
   constructor(options: WorldOptions) {
+    super(1_000_000, { delay: () => LINK_MS });
     this.#options = options;
     for (const identity of options.hubs) {
       const node = {
@@ -105,7 +100,13 @@ export class World {
         dialling: new Set<HubId>(),
         sent: [],
       };
-      this.nodes.set(identity.hubId, Object.assign(node, { registry: this.#build(identity, node) }));
+      const built: Node = Object.assign(node, { registry: this.#build(identity, node) });
+      this.nodes.set(identity.hubId, built);
+      this.sleepers.push({
+        id: identity.hubId,
+        nextDeadline: () => (built.up ? built.registry.nextDeadline() : Number.POSITIVE_INFINITY),
+        tick: () => built.registry.tick(this.#contextOf(built)),
+      });
     }
     for (const id of this.nodes.keys()) this.start(id);
     this.#repairLater();
@@ -126,7 +127,7 @@ export class World {
     const cluster = { clusterId, endpoints: [{ url: `http://${clusterId}` }], services: [{ name: "web" }], ...more };
     const reply = this.registry(hub).request(
       { kind: "cluster-register", cluster, assigned: true },
-      contextAt(this.now, this.outbox(this.node(hub))),
+      this.#contextOf(this.node(hub)),
     );
     if (!reply.ok) throw new Error(reply.problem.detail);
   }
@@ -147,7 +148,7 @@ export class World {
     }
     for (const mate of this.#mates(id)) {
       const run = mate.registry;
-      this.#later(DETECTION_MS, () => {
+      this.clock.after(DETECTION_MS, () => {
         if (!node.up && mate.registry === run) this.#tell(mate, node, to);
       });
     }
@@ -161,8 +162,8 @@ export class World {
     const tell = (to: MemberState) => () => {
       if (node.frozen) for (const mate of this.#mates(id)) this.#tell(mate, node, to);
     };
-    this.#later(SUSPICION_MS, tell("suspect"));
-    this.#later(SILENT_DEATH_MS, tell("failed"));
+    this.clock.after(SUSPICION_MS, tell("suspect"));
+    this.clock.after(SILENT_DEATH_MS, tell("failed"));
   }
 
   thaw(id: HubId): void {
@@ -175,7 +176,7 @@ export class World {
   /** Partitions these hubs from the rest. Each side later declares the other failed. */
   cut(ids: readonly HubId[]): void {
     for (const id of ids) this.node(id).island = true;
-    this.#later(SILENT_DEATH_MS, () => this.#tellAcross(ids, "failed", (id, mate) => !this.#joined(id, mate)));
+    this.clock.after(SILENT_DEATH_MS, () => this.#tellAcross(ids, "failed", (id, mate) => !this.#joined(id, mate)));
   }
 
   heal(ids: readonly HubId[]): void {
@@ -197,10 +198,10 @@ export class World {
     node.up = true;
     node.frozen = false;
     node.registry = this.#build(node.identity, node);
-    node.registry.start(contextAt(this.now, this.outbox(node)));
+    node.registry.start(this.#contextOf(node));
     for (const mate of this.#mates(id)) {
-      this.#later(LINK_MS, () => this.#tell(mate, node, "alive"));
-      this.#later(LINK_MS, () => {
+      this.clock.after(LINK_MS, () => this.#tell(mate, node, "alive"));
+      this.clock.after(LINK_MS, () => {
         if (mate.up) this.#tell(node, mate, "alive");
         else if (this.#someoneKnows(id, mate.identity.hubId)) this.#tell(node, mate, "failed");
       });
@@ -214,22 +215,6 @@ export class World {
     this.health.notice(this.now);
   }
 
-  run(ms: number): void {
-    const until = this.now + ms;
-    let steps = 0;
-    for (;;) {
-      const [due, node] = this.#nextDeadline();
-      const next = Math.min(this.#queue.peekValue() ?? Number.POSITIVE_INFINITY, due);
-      if (next > until) break;
-      steps = next > this.now ? 0 : steps + 1;
-      if (steps > MAX_STEPS_PER_INSTANT) throw new Error(`busy at ${this.now}: ${node?.identity.hubId}`);
-      this.now = Math.max(this.now, next);
-      if (node && due <= next) node.registry.tick(contextAt(this.now, this.outbox(node)));
-      else this.#queue.pop()?.();
-    }
-    this.now = until;
-  }
-
   outbox(node: Node): Outbox & Pick<Context, "health"> {
     return {
       health: this.health,
@@ -240,13 +225,13 @@ export class World {
       check: (check) => {
         node.checks.push(check);
         const { registry } = node;
-        this.#later(CHECK_MS, () => {
+        this.clock.after(CHECK_MS, () => {
           if (!node.up || node.registry !== registry) return;
           registry.checked(
             check.clusterId,
             check.token,
             this.outcome(check.clusterId, check.url, node.identity.hubId),
-            contextAt(this.now, this.outbox(node)),
+            this.#contextOf(node),
           );
         });
       },
@@ -281,15 +266,8 @@ export class World {
     });
   }
 
-  #nextDeadline(): [Millis, Node | undefined] {
-    let due = Number.POSITIVE_INFINITY;
-    let first: Node | undefined;
-    for (const node of this.nodes.values()) {
-      if (!node.up || node.registry.nextDeadline() >= due) continue;
-      due = node.registry.nextDeadline();
-      first = node;
-    }
-    return [due, first];
+  #contextOf(node: Node): Context {
+    return contextAt(this.now, this.outbox(node));
   }
 
   #mates(id: HubId): Node[] {
@@ -331,23 +309,17 @@ export class World {
     const group = this.#group(node.identity.hubId, about.identity.hubId) ?? "";
     const { identity, incarnation } = about;
     const notice = { kind: "member-changed", group, hub: identity, incarnation, from: null, to } as const;
-    node.registry.memberChanged(notice, contextAt(this.now, this.outbox(node)));
+    node.registry.memberChanged(notice, this.#contextOf(node));
   }
 
   #send(from: Node, to: HubId, message: Message): boolean {
     if (!this.#reaches(from, to)) return false;
     from.sent.push(message);
-    const bytes = encode(messageCodec, message, NEWEST_VERSION);
-    this.#later(LINK_MS, () => {
-      const node = this.node(to);
-      const received = decode(messageCodec, bytes, NEWEST_VERSION, this.#options.records ?? RECORD_KINDS);
-      if (received instanceof Error) throw received;
-      if (node.up)
-        node.registry.receive(
-          from.identity.hubId,
-          received as Assign | Assigned,
-          contextAt(this.now, this.outbox(node)),
-        );
+    const bytes = encodeMessage(message);
+    const node = this.node(to);
+    this.network.send(from, node, bytes.length, () => {
+      const received = decodeMessage(bytes, this.#options.records ?? RECORD_KINDS) as Assign | Assigned;
+      if (node.up) node.registry.receive(from.identity.hubId, received, this.#contextOf(node));
     });
     return true;
   }
@@ -358,12 +330,12 @@ export class World {
     if (!from.dialling.has(to) && from.dialling.size >= MAX_DIALS) return false;
     from.dialling.add(to);
     const answers = () => !this.node(to).frozen && this.#joined(from, this.node(to));
-    this.#later(LINK_MS, () => {
+    this.clock.after(LINK_MS, () => {
       if (!answers()) return;
       from.dialling.delete(to);
-      if (from.up) from.registry.probed(to, this.node(to).up, contextAt(this.now, this.outbox(from)));
+      if (from.up) from.registry.probed(to, this.node(to).up, this.#contextOf(from));
     });
-    this.#later(DIAL_TIMEOUT_MS, () => from.dialling.delete(to));
+    this.clock.after(DIAL_TIMEOUT_MS, () => from.dialling.delete(to));
     return true;
   }
 
@@ -378,14 +350,14 @@ export class World {
       if (mate.identity.hubId === except || !mate.up) continue;
       const group = this.#group(node.identity.hubId, mate.identity.hubId) ?? null;
       const rumor = node.registry.storeFor(group).get(origin, seq);
-      if (rumor) this.#later(LINK_MS, () => this.#deliver(mate, node, group, rumor));
+      if (rumor) this.network.send(node, mate, 0, () => this.#deliver(mate, node, group, rumor));
     }
   }
 
   #deliver(to: Node, from: Node, group: GroupId | null, rumor: Rumor): void {
     if (!to.up || !this.#joined(to, from)) return;
     if (to.registry.storeFor(group).apply(rumor, from.identity.hubId, this.now) !== "applied") return;
-    to.registry.rumorsApplied(contextAt(this.now, this.outbox(to)));
+    to.registry.rumorsApplied(this.#contextOf(to));
     this.#push(to, rumor.origin, rumor.seq, from.identity.hubId);
   }
 
@@ -413,14 +385,10 @@ export class World {
   }
 
   #repairLater(): void {
-    this.#later(REPAIR_MS, () => {
+    this.clock.after(REPAIR_MS, () => {
       this.repair();
       this.#repairLater();
     });
-  }
-
-  #later(ms: number, action: () => void): void {
-    this.#queue.push(action, this.now + ms);
   }
 }
 

@@ -1,4 +1,5 @@
 /** Runs several `Consensus` instances on virtual time and records a readable transcript. */
+import { SmallWorld } from "../../../test/simulation/small-world.ts";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
 import type { Reply } from "../../base/problem.ts";
 import { Random } from "../../base/random.ts";
@@ -50,29 +51,23 @@ interface Look {
   readonly of: Configuration;
 }
 
-interface Event {
-  readonly at: Millis;
-  readonly order: number;
-  readonly run: () => void;
-}
-
-export class Stage {
+export class Stage extends SmallWorld {
   readonly players = new Map<HubId, Player>();
   readonly lines: string[] = [];
   readonly replies = new Map<string, Reply>();
   readonly cut = new Set<string>();
   /** Return true to drop a message. */
   lose: (from: HubId, to: HubId, message: Message) => boolean = () => false;
-  now: Millis = 0;
   readonly #options: StageOptions;
-  #events: Event[] = [];
-  #order = 0;
   #chapter = 0;
   #asked = 0;
 
   constructor(options: StageOptions) {
+    super(0, { delay: options.latency ?? (() => 10) });
     this.#options = options;
     options.hubs.forEach((id) => {
+      const nextDeadline = (): Millis => Math.max(this.now, this.#deadlineOf(id));
+      this.sleepers.push({ id, nextDeadline, tick: () => this.#tick(id) });
       this.players.set(id, {
         id,
         disk: options.disks?.[id] ?? new Disk(),
@@ -191,27 +186,9 @@ export class Stage {
     return this.ask(at, { kind: "state-get", group: GROUP, key, consistency: "linearizable" });
   }
 
-  run(ms: DurationMs): void {
-    const until = this.now + ms;
-    for (;;) {
-      const next = this.#next();
-      if (next > until) break;
-      this.now = Math.max(this.now, next);
-      this.#advance();
-    }
-    this.now = until;
-  }
-
-  /** @returns whether the condition became true within `ms`. */
-  runUntil(when: () => boolean, ms: DurationMs = 30_000): boolean {
-    const until = this.now + ms;
-    while (!when()) {
-      const next = this.#next();
-      if (next > until) return false;
-      this.now = Math.max(this.now, next);
-      this.#advance();
-    }
-    return true;
+  /** Checks the condition only when no hub has anything left to do at that time. */
+  override runUntil(when: () => boolean, ms: DurationMs = 30_000): boolean {
+    return when() || super.runUntil(() => this.upcoming().at > this.now && when(), ms);
   }
 
   // ── What is ────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -241,7 +218,7 @@ export class Stage {
   }
 
   get isSilent(): boolean {
-    return this.#next() === Number.POSITIVE_INFINITY;
+    return this.upcoming().at === Number.POSITIVE_INFINITY;
   }
 
   // ── Inside ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -268,13 +245,13 @@ export class Stage {
       this.#say(id, `answers ${name}: ${reply.ok ? reply.status : `${reply.problem.status} ${reply.problem.code}`}`);
     }
     for (const event of out.logged) if (/unreadable|contradicted|second/.test(event)) this.#say(id, event);
-    if (consensus.takeLineageChange()) this.#at(this.now + 10, () => this.rosterChanged());
+    if (consensus.takeLineageChange()) this.clock.after(10, () => this.rosterChanged());
   }
 
   #carry(from: HubId, to: HubId, message: Message, lost: boolean): void {
     const receiver = this.players.get(to)?.consensus;
     if (lost || !receiver) return;
-    this.#at(this.now + (this.#options.latency?.(from, to) ?? 10), () => {
+    this.network.send(from, to, 0, () => {
       if (this.players.get(to)?.consensus !== receiver) return;
       this.step(to, (consensus, out) => consensus.receive(from, message as ConsensusMessage, contextAt(this.now, out)));
     });
@@ -300,30 +277,15 @@ export class Stage {
     this.lines.push(`${at} ms  ${who.padEnd(10)} ${what}`);
   }
 
-  #at(at: Millis, run: () => void): void {
-    this.#order += 1;
-    this.#events.push({ at, order: this.#order, run });
+  #deadlineOf(id: HubId): Millis {
+    return this.player(id).consensus?.nextDeadline() ?? Number.POSITIVE_INFINITY;
   }
 
-  #next(): Millis {
-    let next = Number.POSITIVE_INFINITY;
-    for (const { at } of this.#events) next = Math.min(next, at);
-    for (const { consensus } of this.players.values()) next = Math.min(next, consensus?.nextDeadline() ?? next);
-    return next;
-  }
-
-  /** Runs all due events and timers. Throws if a hub's tick does not clear its deadline. */
-  #advance(): void {
-    const due = this.#events.filter(({ at }) => at <= this.now).sort((a, b) => a.at - b.at || a.order - b.order);
-    this.#events = this.#events.filter(({ at }) => at > this.now);
-    for (const { run } of due) run();
-    for (const { id, consensus } of this.players.values()) {
-      // A hub that leaves quiescence needs another tick immediately, but it must not loop.
-      for (let again = 0; consensus && consensus.nextDeadline() <= this.now; again++) {
-        if (again === 3)
-          throw new Error(`${id} wants to be woken at ${consensus.nextDeadline()}, and it is ${this.now}`);
-        this.step(id, (one, out) => one.tick(contextAt(this.now, out)));
-      }
+  /** Throws if ticks do not clear the deadline. A hub that leaves quiescence needs another one immediately. */
+  #tick(id: HubId): void {
+    for (let again = 0; this.#deadlineOf(id) <= this.now; again++) {
+      if (again === 3) throw new Error(`${id} wants to be woken at ${this.#deadlineOf(id)}, and it is ${this.now}`);
+      this.step(id, (consensus, out) => consensus.tick(contextAt(this.now, out)));
     }
   }
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type GroupOptions, type Traffic, VirtualGroup } from "./testing/virtual-group.ts";
+import { type GroupOptions, type Traffic, VirtualGroup } from "./testing/virtual-group.test-helper.ts";
 import { RANGE_BYTES_PER_TURN } from "./transmitter.ts";
 
 const RUMORS = 300;

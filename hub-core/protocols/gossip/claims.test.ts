@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
 import type { Rumor } from "../../base/wire/catalog.ts";
-import { type Traffic, VirtualGroup } from "./testing/virtual-group.ts";
+import { type Traffic, VirtualGroup } from "./testing/virtual-group.test-helper.ts";
 
 const rumorOf = (seq: number): Rumor => ({
   origin: "far-away",

@@ -3,7 +3,7 @@ import { contextAt } from "../../base/machine/context.test-helper.ts";
 import { Random } from "../../base/random.ts";
 import { PRIORITIES } from "../../base/wire/record-kind.ts";
 import { MAX_OWN_PUSHES, MAX_URGENT_PUSHES } from "./congestion.ts";
-import { type GroupOptions, type Traffic, VirtualGroup } from "./testing/virtual-group.ts";
+import { type GroupOptions, type Traffic, VirtualGroup } from "./testing/virtual-group.test-helper.ts";
 
 const HUBS = 12;
 

@@ -5,7 +5,7 @@ import { GOSSIP_MODES, GOSSIP_STRATEGIES } from "../../base/config/hub-config.ts
 import { Random } from "../../base/random.ts";
 import { PRIORITIES } from "../../base/wire/record-kind.ts";
 import { appliedTwice, digestsEqual } from "./testing/census.ts";
-import { VirtualGroup } from "./testing/virtual-group.ts";
+import { VirtualGroup } from "./testing/virtual-group.test-helper.ts";
 
 const SIZE = 6;
 const index = fc.nat(SIZE - 1);

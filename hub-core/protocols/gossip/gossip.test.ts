@@ -6,7 +6,7 @@ import { contextAt } from "../../base/machine/context.test-helper.ts";
 import { ACK_DELAY_MS } from "./pacing.ts";
 import { MAX_REPAIRS } from "./repair.ts";
 import { digestsEqual, everyoneCovers, Meter } from "./testing/census.ts";
-import { type GroupOptions, hubName, type Traffic, VirtualGroup } from "./testing/virtual-group.ts";
+import { type GroupOptions, hubName, type Traffic, VirtualGroup } from "./testing/virtual-group.test-helper.ts";
 
 interface Scene {
   readonly group: VirtualGroup;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { Random } from "../../base/random.ts";
 import type { Rumor } from "../../base/wire/catalog.ts";
 import { appliedTwice, digestsEqual, everyoneCovers, living, Meter } from "./testing/census.ts";
-import { type GroupOptions, VirtualGroup } from "./testing/virtual-group.ts";
+import { type GroupOptions, VirtualGroup } from "./testing/virtual-group.test-helper.ts";
 
 const DEGREE = 8;
 

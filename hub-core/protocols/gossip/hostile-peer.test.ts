@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
 import type { Rumor } from "../../base/wire/catalog.ts";
 import type { GossipMessage } from "./messages.ts";
-import { VirtualGroup } from "./testing/virtual-group.ts";
+import { VirtualGroup } from "./testing/virtual-group.test-helper.ts";
 
 const number = fc.oneof(fc.nat(40), fc.constantFrom(0, 1, 2 ** 32, Number.MAX_SAFE_INTEGER));
 const origin = fc.constantFrom("hub-00", "hub-01", "elsewhere", "");

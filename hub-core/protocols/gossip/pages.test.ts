@@ -3,7 +3,7 @@ import { LEAST_MESSAGE_BYTES } from "../../base/config/hub-config.ts";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
 import type { Rumor } from "../../base/wire/catalog.ts";
 import { digestsEqual } from "./testing/census.ts";
-import { type Traffic, VirtualGroup } from "./testing/virtual-group.ts";
+import { type Traffic, VirtualGroup } from "./testing/virtual-group.test-helper.ts";
 
 const ORIGINS = 500;
 const FRAME_HEADER_BYTES = 3;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { VirtualGroup } from "./testing/virtual-group.ts";
+import { VirtualGroup } from "./testing/virtual-group.test-helper.ts";
 
 function pair(): VirtualGroup {
   const group = new VirtualGroup({ size: 2, conditions: { delay: () => 40 } });

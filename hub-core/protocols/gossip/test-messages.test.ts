@@ -4,7 +4,7 @@ import { Random } from "../../base/random.ts";
 import { MAX_HAND_OVERS } from "./receipt-relay.ts";
 import { TestMessages } from "./test-messages.ts";
 import { Meter } from "./testing/census.ts";
-import { type GroupOptions, VirtualGroup } from "./testing/virtual-group.ts";
+import { type GroupOptions, VirtualGroup } from "./testing/virtual-group.test-helper.ts";
 
 function woven(size: number, options: Partial<GroupOptions> = {}): VirtualGroup {
   const group = new VirtualGroup({ size, ...options });

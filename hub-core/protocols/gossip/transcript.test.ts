@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import type { Message } from "../../base/wire/messages.ts";
-import { VirtualGroup } from "./testing/virtual-group.ts";
+import { VirtualGroup } from "./testing/virtual-group.test-helper.ts";
 
 function told(message: Message): string | null {
   switch (message.kind) {

@@ -11,7 +11,7 @@ const planetary = (a: number, b: number): number => 2 + ((a * 31 + b * 31) % 149
 function settled(options: Partial<WorldOptions> & Pick<WorldOptions, "hubs">): World {
   const world = new World({ seed: 11, latencyMs: regional, ...options });
   world.startAll();
-  expect(world.run(20_000, () => world.agreed())).toBe(true);
+  expect(world.runUntil(() => world.agreed(), 20_000)).toBe(true);
   world.run(3_000);
   return world;
 }
@@ -25,7 +25,7 @@ describe.each([5, 11, 21, 50])("in a group of %i", (hubs) => {
     const world = settled({ hubs });
     const start = world.now;
     world.crash(2, "close");
-    expect(world.run(10_000, () => world.seenEverywhereAs(2, "failed"))).toBe(true);
+    expect(world.runUntil(() => world.seenEverywhereAs(2, "failed"), 10_000)).toBe(true);
     expect(world.now - start).toBeLessThanOrEqual(1_000);
     expect(new Set(failures(world).map(({ hub }) => hub))).toEqual(new Set([world.id(2)]));
   });
@@ -34,7 +34,7 @@ describe.each([5, 11, 21, 50])("in a group of %i", (hubs) => {
     const world = settled({ hubs });
     const start = world.now;
     world.crash(2, "silent");
-    expect(world.run(10_000, () => world.seenEverywhereAs(2, "failed"))).toBe(true);
+    expect(world.runUntil(() => world.seenEverywhereAs(2, "failed"), 10_000)).toBe(true);
     expect(world.now - start).toBeLessThanOrEqual(4_000);
     expect(new Set(failures(world).map(({ hub }) => hub))).toEqual(new Set([world.id(2)]));
   });
@@ -60,7 +60,7 @@ test("LHA-2: a hub that slept for a minute accuses nobody, and comes back within
   world.freeze(1, 60_000);
   world.run(60_000);
   expect(world.seenEverywhereAs(1, "failed")).toBe(true);
-  expect(world.run(1_000, () => world.agreed())).toBe(true);
+  expect(world.runUntil(() => world.agreed(), 1_000)).toBe(true);
   const accused = world.changes.slice(before).filter(({ seenBy, to }) => seenBy === world.id(1) && to === "suspect");
   expect(accused).toEqual([]);
   expect(world.node(1).metrics.value("membership_pauses_total", GROUP)).toBe(1);
@@ -93,7 +93,7 @@ test.each([5, 21])(
     expect(world.node(0).membership.counts()).toMatchObject({ alive: half, failed: hubs - half });
     world.cut(() => false);
     const start = world.now;
-    expect(world.run(10_000, () => world.agreed())).toBe(true);
+    expect(world.runUntil(() => world.agreed(), 10_000)).toBe(true);
     expect(world.now - start).toBeLessThanOrEqual(1_000);
   },
 );
@@ -105,7 +105,7 @@ test("SWIM-16, SWIM-17: a partition that outlasts the tombstones heals, even bet
   world.cut((a, b) => a < 3 !== b < 3);
   world.run(300_000);
   world.cut(() => false);
-  expect(world.run(5_000, () => world.agreed())).toBe(true);
+  expect(world.runUntil(() => world.agreed(), 5_000)).toBe(true);
 });
 
 test("SWIM-16: a hub cut off alone for ten minutes is back within 1 s", () => {
@@ -115,7 +115,7 @@ test("SWIM-16: a hub cut off alone for ten minutes is back within 1 s", () => {
   expect(world.seenEverywhereAs(2, "failed")).toBe(true);
   world.cut(() => false);
   const start = world.now;
-  expect(world.run(10_000, () => world.agreed())).toBe(true);
+  expect(world.runUntil(() => world.agreed(), 10_000)).toBe(true);
   expect(world.now - start).toBeLessThanOrEqual(1_000);
 });
 
@@ -123,13 +123,14 @@ test("SWIM-16: a partition that leaves sockets open heals as fast after both sid
   const world = settled({ hubs: 5 });
   world.cut((a, b) => a < 2 !== b < 2);
   expect(
-    world.run(10_000, () =>
-      world.nodes.every(({ membership }) => membership.counts().suspect === 0 && membership.counts().failed > 0),
+    world.runUntil(
+      () => world.nodes.every(({ membership }) => membership.counts().suspect === 0 && membership.counts().failed > 0),
+      10_000,
     ),
   ).toBe(true);
   world.cut(() => false);
   const start = world.now;
-  expect(world.run(10_000, () => world.agreed())).toBe(true);
+  expect(world.runUntil(() => world.agreed(), 10_000)).toBe(true);
   expect(world.now - start).toBeLessThanOrEqual(2_000);
 });
 
@@ -137,7 +138,7 @@ test("SUSP-4: in a group of two a crash waits for the tolerated pause, because n
   const world = settled({ hubs: 2 });
   const start = world.now;
   world.crash(1, "close");
-  expect(world.run(10_000, () => world.seenEverywhereAs(1, "failed"))).toBe(true);
+  expect(world.runUntil(() => world.seenEverywhereAs(1, "failed"), 10_000)).toBe(true);
   expect(world.now - start).toBeGreaterThan(RESPONSIVE.pauseToleranceMs);
   expect(world.now - start).toBeLessThanOrEqual(4_000);
 });
@@ -161,16 +162,16 @@ test.each(["close", "silent"] as const)("SUSP-4: a lone hub soon fails the only 
   const isNoticed = () => world.seenEverywhereAs(0, "failed") && world.seenEverywhereAs(1, "failed");
   world.run(RESPONSIVE.pauseToleranceMs);
   expect(world.changes.filter(({ to }) => to === "failed")).toEqual([]);
-  expect(world.run(1_500, isNoticed)).toBe(true);
+  expect(world.runUntil(isNoticed, 1_500)).toBe(true);
 });
 
 test("SWIM-13: a restarted hub is a member again, as a higher incarnation", () => {
   const world = settled({ hubs: 5 });
   const before = world.node(0).membership.member(world.id(2))?.incarnation ?? 0;
   world.crash(2, "close");
-  world.run(5_000, () => world.seenEverywhereAs(2, "failed"));
+  world.runUntil(() => world.seenEverywhereAs(2, "failed"), 5_000);
   world.start(2);
-  expect(world.run(2_000, () => world.agreed())).toBe(true);
+  expect(world.runUntil(() => world.agreed(), 2_000)).toBe(true);
   expect(world.node(0).membership.member(world.id(2))?.incarnation).toBeGreaterThan(before);
 });
 
@@ -178,7 +179,7 @@ test("SWIM-11: a hub that leaves is `left` everywhere at once, and stays so", ()
   const world = settled({ hubs: 11 });
   const start = world.now;
   world.leave(3);
-  expect(world.run(1_000, () => world.seenEverywhereAs(3, "left"))).toBe(true);
+  expect(world.runUntil(() => world.seenEverywhereAs(3, "left"), 1_000)).toBe(true);
   expect(world.now - start).toBeLessThanOrEqual(200);
   world.run(30_000);
   expect(world.seenEverywhereAs(3, "left")).toBe(true);
@@ -214,10 +215,10 @@ test.each([
     const perHub = [5, 21].map((hubs) => {
       const world = settled({ hubs, config });
       world.run(30_000);
-      const before = world.bytesSent;
+      const before = world.network.counts.bytesSent;
       world.run(spanMs);
       // Sent and received.
-      return (2 * (world.bytesSent - before)) / (spanMs / 1_000) / hubs;
+      return (2 * (world.network.counts.bytesSent - before)) / (spanMs / 1_000) / hubs;
     });
     for (const bytes of perHub) expect(bytes).toBeLessThanOrEqual(aim);
     expect(Math.max(...perHub) / Math.min(...perHub)).toBeLessThan(1.3);

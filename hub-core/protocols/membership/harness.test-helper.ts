@@ -1,6 +1,6 @@
 /** A group of members on virtual time: latency, loss, cuts, freezes and crashes. Frames go through the real codec. */
 
-import FlatQueue from "flatqueue";
+import { decodeMessage, encodeMessage, SmallWorld } from "../../../test/simulation/small-world.ts";
 import type { MembershipConfig } from "../../base/config/hub-config.ts";
 import { profileValues } from "../../base/config/resolve-settings.ts";
 import { LocalHealth } from "../../base/load/local-health.ts";
@@ -12,8 +12,7 @@ import { Metrics } from "../../base/telemetry/metrics.ts";
 import { Beat } from "../../base/time/beat.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../../base/types.ts";
 import type { MemberState } from "../../base/wire/catalog.ts";
-import { decode, encode } from "../../base/wire/codec.ts";
-import { type Message, message } from "../../base/wire/messages.ts";
+import type { Message } from "../../base/wire/messages.ts";
 import { Membership, type MembershipMessage } from "./membership.ts";
 
 export const RESPONSIVE: MembershipConfig = profileValues("responsive").membership;
@@ -30,7 +29,6 @@ export const ECONOMY: MembershipConfig = {
 /** Frame header and WebSocket framing. */
 const FRAME_OVERHEAD_BYTES = 7;
 const LINGER_MS = 5_000;
-const PROTOCOL_VERSION = 1;
 
 export interface WorldOptions {
   readonly hubs: number;
@@ -68,23 +66,21 @@ interface Node {
   outgoing: Map<HubId, Message[]>;
 }
 
-export class World {
+export class World extends SmallWorld<Node> {
   readonly nodes: Node[] = [];
   readonly changes: ObservedChange[] = [];
   readonly notices: Notice[] = [];
-  now: Millis = 1_000_000;
   loss: number;
-  bytesSent = 0;
-  framesSent = 0;
   readonly #byId = new Map<HubId, Node>();
   readonly #options: WorldOptions;
   readonly #random: Random;
-  readonly #queue = new FlatQueue<number>();
-  readonly #events = new Map<number, () => void>();
-  #nextEvent = 0;
   #isCut: (a: number, b: number) => boolean = () => false;
 
   constructor(options: WorldOptions) {
+    super(1_000_000, {
+      delay: (from, to) => this.#latency(from.index, to.index),
+      lost: (from, to) => this.#isCut(from.index, to.index) || this.#random.float() < this.loss,
+    });
     this.#options = options;
     this.loss = options.loss ?? 0;
     this.#random = new Random(options.seed);
@@ -131,7 +127,7 @@ export class World {
     }
     for (const id of peers) {
       const peer = this.#peer(id);
-      this.#after(this.#latency(index, peer.index), () => this.#closed(peer, node.hub.hubId, false));
+      this.clock.after(this.#latency(index, peer.index), () => this.#closed(peer, node.hub.hubId, false));
     }
   }
 
@@ -146,22 +142,6 @@ export class World {
   leave(index: number): void {
     const node = this.node(index);
     this.#step(node, (out) => node.membership.leave(contextAt(this.now, out)));
-  }
-
-  run(forMs: DurationMs, until: () => boolean = () => false): boolean {
-    const end = this.now + forMs;
-    for (;;) {
-      if (until()) return true;
-      const at = this.#queue.peekValue();
-      if (at === undefined || at > end) break;
-      const event = this.#queue.pop() as number;
-      this.now = Math.max(this.now, at);
-      const action = this.#events.get(event);
-      this.#events.delete(event);
-      action?.();
-    }
-    this.now = end;
-    return until();
   }
 
   /** All running hubs see exactly the running hubs as alive. */
@@ -197,14 +177,14 @@ export class World {
     if (from.links.has(to)) return true;
     const roundTrip = 2 * this.#latency(from.index, target.index);
     if (this.#isCut(from.index, target.index) || this.#silent.has(target.index) || target.frozenUntil > this.now) {
-      this.#after(this.#options.dialTimeoutMs ?? 1_000, () =>
+      this.clock.after(this.#options.dialTimeoutMs ?? 1_000, () =>
         this.#step(from, (out) => from.membership.dialFailed(to, "timeout", contextAt(this.now, out))),
       );
     } else if (!target.running) {
-      this.#after(roundTrip, () =>
+      this.clock.after(roundTrip, () =>
         this.#step(from, (out) => from.membership.dialFailed(to, "refused", contextAt(this.now, out))),
       );
-    } else this.#after(roundTrip, () => this.#opened(from, target));
+    } else this.clock.after(roundTrip, () => this.#opened(from, target));
     return true;
   }
 
@@ -234,17 +214,14 @@ export class World {
 
   #send(from: Node, to: HubId, messages: readonly Message[]): void {
     const target = this.#peer(to);
-    const frames = messages.map((each) => encode(message, each, PROTOCOL_VERSION));
-    this.framesSent += 1;
-    this.bytesSent += frames.reduce((sum, bytes) => sum + bytes.length, FRAME_OVERHEAD_BYTES);
-    if (this.#isCut(from.index, target.index) || this.#random.float() < this.loss) return;
-    this.#after(this.#latency(from.index, target.index), () => {
+    const frames = messages.map(encodeMessage);
+    const size = frames.reduce((sum, bytes) => sum + bytes.length, FRAME_OVERHEAD_BYTES);
+    this.network.send(from, target, size, () => {
       if (!target.links.has(from.hub.hubId)) return;
       this.#step(target, (out) => {
         for (const bytes of frames) {
-          const received = decode(message, bytes, PROTOCOL_VERSION);
-          if (received instanceof Error) throw received;
-          target.membership.receive(from.hub.hubId, received as MembershipMessage, contextAt(this.now, out));
+          const received = decodeMessage(bytes) as MembershipMessage;
+          target.membership.receive(from.hub.hubId, received, contextAt(this.now, out));
         }
       });
     });
@@ -255,7 +232,7 @@ export class World {
   #step(node: Node, act: (out: Outbox) => void): void {
     if (!node.running) return;
     if (node.frozenUntil > this.now) {
-      this.#after(node.frozenUntil - this.now, () => this.#step(node, act));
+      this.clock.after(node.frozenUntil - this.now, () => this.#step(node, act));
       return;
     }
     node.outgoing = new Map();
@@ -278,7 +255,7 @@ export class World {
       if (wanted.has(peer) || since !== null) continue;
       const unwantedAt = this.now;
       node.links.set(peer, unwantedAt);
-      this.#after(LINGER_MS, () => {
+      this.clock.after(LINGER_MS, () => {
         if (node.links.get(peer) !== unwantedAt) return;
         if (this.#peer(peer).membership.neighbours().includes(node.hub.hubId)) return;
         this.#closed(node, peer, true);
@@ -292,7 +269,7 @@ export class World {
   #dialOnce(node: Node, peer: HubId): void {
     const key = `${node.index} ${peer}`;
     this.#dialling.add(key);
-    this.#after(1_000, () => this.#dialling.delete(key));
+    this.clock.after(1_000, () => this.#dialling.delete(key));
     this.#dial(node, peer);
   }
 
@@ -302,7 +279,7 @@ export class World {
     if (at === Number.POSITIVE_INFINITY || (node.armedAt <= at && node.armedAt > this.now)) return;
     node.armedAt = Math.max(at, this.now);
     const armedAt = node.armedAt;
-    this.#after(armedAt - this.now, () => {
+    this.clock.after(armedAt - this.now, () => {
       if (node.armedAt !== armedAt) return;
       node.armedAt = Number.POSITIVE_INFINITY;
       this.#step(node, (out) => {
@@ -389,11 +366,5 @@ export class World {
   #latency(from: number, to: number): DurationMs {
     const base = this.#options.latencyMs?.(from, to) ?? 2;
     return base * (1 + 0.1 * this.#random.float());
-  }
-
-  #after(delayMs: DurationMs, action: () => void): void {
-    const event = this.#nextEvent++;
-    this.#events.set(event, action);
-    this.#queue.push(event, this.now + delayMs);
   }
 }

@@ -1,5 +1,5 @@
 /** A binary heap of things to do, by virtual time; equal times keep the order in which they were added. */
-import type { Millis } from "../../../hub-core/base/types.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 
 interface Entry<T> {
   readonly at: Millis;
@@ -8,7 +8,7 @@ interface Entry<T> {
 }
 
 export class EventHeap<T> {
-  readonly #entries: Entry<T>[] = [];
+  #entries: Entry<T>[] = [];
   #added = 0;
 
   get size(): number {
@@ -41,6 +41,13 @@ export class EventHeap<T> {
     if (!first || !last) return undefined;
     if (this.#entries.length > 0) this.#sink(last);
     return first;
+  }
+
+  /** Moves every item by the same span. */
+  shift(by: DurationMs): void {
+    // Rounding can make two times equal, so the entries are sorted again. A sorted array is a heap.
+    const moved = this.#entries.map((entry) => ({ ...entry, at: entry.at + by }));
+    this.#entries = moved.sort((a, b) => (before(a, b) ? -1 : 1));
   }
 
   #sink(entry: Entry<T>): void {

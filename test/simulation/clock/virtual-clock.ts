@@ -18,10 +18,6 @@ export class VirtualClock {
     return this.#heap.nextAt;
   }
 
-  get pending(): number {
-    return this.#heap.size;
-  }
-
   at(time: Millis, action: () => void): void {
     this.#heap.push(Math.max(time, this.#now), action);
   }
@@ -30,14 +26,27 @@ export class VirtualClock {
     this.at(this.#now + delay, action);
   }
 
+  /** Sets the time, forward or back. Scheduled actions keep their times, so they can be overdue. */
+  jumpTo(time: Millis): void {
+    this.#now = time;
+  }
+
+  /** Moves the time, forward or back. Scheduled actions keep their delays. */
+  shift(by: DurationMs): void {
+    this.#now += by;
+    this.#heap.shift(by);
+  }
+
+  runNext(): void {
+    const next = this.#heap.pop();
+    if (!next) return;
+    this.#now = Math.max(this.#now, next.at);
+    next.item();
+  }
+
   /** Does everything due up to and including `end`, then stands at `end`. */
   runUntil(end: Millis): void {
-    while (this.#heap.nextAt <= end) {
-      const next = this.#heap.pop();
-      if (!next) break;
-      this.#now = next.at;
-      next.item();
-    }
+    while (this.#heap.nextAt <= end && this.#heap.size > 0) this.runNext();
     this.#now = Math.max(this.#now, end);
   }
 }

@@ -4,39 +4,29 @@
  * without sockets, on which a failure shows only at the next send.
  */
 import type { Random } from "../../../hub-core/base/random.ts";
-import type { DurationMs, HubId } from "../../../hub-core/base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import type { HubEvent, LinkId } from "../../../hub-core/hub/contract.ts";
 import type { VirtualClock } from "../clock/virtual-clock.ts";
 import type { SimHub } from "../sim-hub.ts";
 import { connect, type End } from "./connection.ts";
 import type { Paths } from "./paths.ts";
+import { Transit, TransitCounts, type TransitRules } from "./transit.ts";
 
 /** After so long a request that nobody answers has ended a link without a socket. */
 const POST_TIMEOUT_MS = 10_000;
 /** WebSocket framing of a masked binary message below 64 KiB, on top of the frame itself. */
 const SOCKET_OVERHEAD_BYTES = 6;
 
-export interface NetworkCounts {
-  framesSent: number;
-  bytesSent: number;
-  framesLost: number;
-  framesRepeated: number;
-  framesReordered: number;
-  dials: number;
-  opened: number;
+export class NetworkCounts extends TransitCounts {
+  framesReordered = 0;
+  dials = 0;
+  opened = 0;
 }
 
 export class Network {
   readonly paths: Paths;
-  readonly counts: NetworkCounts = {
-    framesSent: 0,
-    bytesSent: 0,
-    framesLost: 0,
-    framesRepeated: 0,
-    framesReordered: 0,
-    dials: 0,
-    opened: 0,
-  };
+  readonly counts = new NetworkCounts();
+  readonly #transit: Transit<End>;
   readonly #clock: VirtualClock;
   readonly #random: Random;
   readonly #hubById: ReadonlyMap<HubId, SimHub>;
@@ -57,6 +47,12 @@ export class Network {
     this.paths = options.paths;
     this.#hubById = new Map(options.hubs.map((hub) => [hub.id, hub]));
     this.#deliver = options.deliver;
+    const rules: TransitRules<End> = {
+      lost: (end) => this.#isCut(end) || this.#random.float() < this.paths.frames.loss,
+      arrivesAt: (end) => this.#arrivalFrom(end),
+      duplicated: () => this.#random.float() < this.paths.frames.duplication,
+    };
+    this.#transit = new Transit(this.#clock, rules, this.counts);
   }
 
   dial(from: SimHub, to: HubId, timeoutMs: DurationMs): void {
@@ -95,20 +91,8 @@ export class Network {
   send(from: SimHub, link: LinkId, bytes: Uint8Array): void {
     const end = from.ends.get(link);
     if (!end?.open) return;
-    this.counts.framesSent += 1;
-    this.counts.bytesSent += bytes.length + SOCKET_OVERHEAD_BYTES;
-    const faults = this.paths.frames;
-    const isCut = this.#isCut(end);
-    if (isCut && end.posted) this.#clock.after(POST_TIMEOUT_MS, () => this.#hangUp(end));
-    if (isCut || this.#random.float() < faults.loss) {
-      this.counts.framesLost += 1;
-      return;
-    }
-    this.#carry(end, bytes);
-    if (this.#random.float() < faults.duplication) {
-      this.counts.framesRepeated += 1;
-      this.#carry(end, bytes);
-    }
+    if (end.posted && this.#isCut(end)) this.#clock.after(POST_TIMEOUT_MS, () => this.#hangUp(end));
+    this.#transit.send(end, end.peer, bytes.length + SOCKET_OVERHEAD_BYTES, () => this.#arrive(end, bytes));
   }
 
   /** Closes one end. The other end learns of it after the frames in flight, if the path is open. */
@@ -176,7 +160,7 @@ export class Network {
     this.#deliver(target, target.run, { kind: "link-opened", link: into.link, peer: from.id, direction: "in" });
   }
 
-  #carry(end: End, bytes: Uint8Array): void {
+  #arrivalFrom(end: End): Millis {
     const faults = this.paths.frames;
     const flight = this.#delay(end.hub, end.peer.hub);
     let at = Math.max(this.#clock.now + flight, end.peer.opensAt);
@@ -187,7 +171,7 @@ export class Network {
       at = Math.max(at, end.lastArrival);
       end.lastArrival = at;
     }
-    this.#clock.at(at, () => this.#arrive(end, bytes));
+    return at;
   }
 
   #arrive(end: End, bytes: Uint8Array): void {

@@ -1,6 +1,6 @@
 /** Queries and traffic counters for tests of a `VirtualGroup`. */
 import type { Rumor } from "../../../base/wire/catalog.ts";
-import type { Traffic, VirtualGroup, VirtualHub } from "./virtual-group.ts";
+import type { Traffic, VirtualGroup, VirtualHub } from "./virtual-group.test-helper.ts";
 
 export function living(group: VirtualGroup): VirtualHub[] {
   return group.hubs.filter(({ alive }) => alive);

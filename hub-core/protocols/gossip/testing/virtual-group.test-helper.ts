@@ -1,8 +1,14 @@
 /**
  * One group of hubs on virtual time: real `Gossip` and `TestMessages` over links with delay, loss, duplication and
- * reordering. Every message goes through the wire's codec. For tests.
+ * reordering. Every message goes through the wire's codec.
  */
 
+import {
+  decodeMessage,
+  encodeMessage,
+  type NetworkConditions,
+  SmallWorld,
+} from "../../../../test/simulation/small-world.ts";
 import type { GossipConfig } from "../../../base/config/hub-config.ts";
 import { profileValues } from "../../../base/config/resolve-settings.ts";
 import { LocalHealth } from "../../../base/load/local-health.ts";
@@ -13,10 +19,8 @@ import { Metrics } from "../../../base/telemetry/metrics.ts";
 import { Beat } from "../../../base/time/beat.ts";
 import type { DurationMs, HubId, HubIdentity, Json, Millis } from "../../../base/types.ts";
 import { type Outlines, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
-import { DecodeError, decode, encode } from "../../../base/wire/codec.ts";
 import { receiptMessages } from "../../../base/wire/gossip-messages.ts";
-import { type Message, message as messageCodec } from "../../../base/wire/messages.ts";
-import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
+import type { Message } from "../../../base/wire/messages.ts";
 import { Gossip } from "../gossip.ts";
 import type { GossipMessage, ReceiptMessage } from "../messages.ts";
 import { TEST_MESSAGE_TTL_MS, TestMessages } from "../test-messages.ts";
@@ -29,25 +33,12 @@ export const testConfig: GossipConfig = {
   antiEntropyIntervalMs: 10_000,
 };
 
-export interface NetworkConditions {
-  /** One-way delay in milliseconds. */
-  delay(from: HubId, to: HubId): number;
-  lost(from: HubId, to: HubId): boolean;
-  duplicated(from: HubId, to: HubId): boolean;
-}
-
 export interface Traffic {
   readonly at: Millis;
   readonly from: HubId;
   readonly to: HubId;
   readonly message: Message;
   readonly bytes: number;
-}
-
-interface Scheduled {
-  readonly at: Millis;
-  readonly order: number;
-  readonly run: () => void;
 }
 
 export interface GroupOptions {
@@ -193,19 +184,18 @@ export class VirtualHub implements Outbox {
   log(): void {}
 }
 
-export class VirtualGroup {
+export class VirtualGroup extends SmallWorld {
   readonly hubs: readonly VirtualHub[];
-  now: Millis = 1_000_000;
-  readonly #conditions: NetworkConditions;
+  readonly #delay: NetworkConditions["delay"];
   readonly #onSent: (traffic: Traffic) => void;
   readonly #links = new Set<string>();
-  readonly #agenda: Scheduled[] = [];
-  #order = 0;
   readonly #timers = new Map<HubId, Millis>();
 
   constructor(options: GroupOptions) {
     const { size, seed = 1, config = {}, conditions = {}, onSent = () => {} } = options;
-    this.#conditions = { delay: () => 1, lost: () => false, duplicated: () => false, ...conditions };
+    const { delay = () => 1 } = conditions;
+    super(1_000_000, { ...conditions, delay });
+    this.#delay = delay;
     this.#onSent = onSent;
     const merged = { ...testConfig, ...config };
     this.hubs = Array.from({ length: size }, (_, i) => new VirtualHub(this, i, seed * 1_000, merged, options));
@@ -234,7 +224,7 @@ export class VirtualGroup {
       [x, y],
       [y, x],
     ] as const) {
-      const rttMs = this.#conditions.delay(one.id, other.id) + this.#conditions.delay(other.id, one.id);
+      const rttMs = this.#delay(one.id, other.id) + this.#delay(other.id, one.id);
       one.gossip.peerUp({ hubId: other.id, region: other.self.region, rttMs }, contextAt(this.now, one));
       one.tests.peerUp(other.id);
       this.settle(one);
@@ -292,21 +282,16 @@ export class VirtualGroup {
 
   transmit(from: HubId, to: HubId, message: Message): boolean {
     if (!this.linked(from, to)) return false;
-    const bytes = encode(messageCodec, message, NEWEST_VERSION);
+    const bytes = encodeMessage(message);
     this.#onSent({ at: this.now, from, to, message, bytes: bytes.length });
-    if (this.#conditions.lost(from, to)) return true;
-    const copies = this.#conditions.duplicated(from, to) ? 2 : 1;
-    for (let copy = 0; copy < copies; copy++) {
-      this.#schedule(this.now + this.#conditions.delay(from, to), () => this.#deliver(from, to, bytes));
-    }
+    this.network.send(from, to, bytes.length, () => this.#deliver(from, to, bytes));
     return true;
   }
 
   #deliver(from: HubId, to: HubId, bytes: Uint8Array): void {
     const hub = this.byId(to);
     if (!hub.alive || !this.linked(from, to)) return;
-    const message = decode(messageCodec, bytes, NEWEST_VERSION);
-    if (message instanceof DecodeError) throw message;
+    const message = decodeMessage(bytes);
     if (message.kind in receiptMessages) hub.tests.receive(from, message as ReceiptMessage, contextAt(this.now, hub));
     else hub.gossip.receive(from, message as GossipMessage, contextAt(this.now, hub));
     this.settle(hub);
@@ -319,50 +304,11 @@ export class VirtualGroup {
     const next = Math.min(hub.gossip.nextDeadline(), hub.tests.nextDeadline());
     if (next === Number.POSITIVE_INFINITY || this.#timers.get(hub.id) === next) return;
     this.#timers.set(hub.id, next);
-    this.#schedule(next, () => {
+    this.clock.at(next, () => {
       if (!hub.alive || this.#timers.get(hub.id) !== next) return;
       this.#timers.delete(hub.id);
       hub.gossip.nextTurn(contextAt(this.now, hub));
       this.settle(hub);
     });
-  }
-
-  run(ms: number): void {
-    const end = this.now + ms;
-    for (let next = this.#agenda[0]; next && next.at <= end; next = this.#agenda[0]) {
-      this.#pop();
-      this.now = Math.max(this.now, next.at);
-      next.run();
-    }
-    this.now = end;
-  }
-
-  runUntil(done: () => boolean, limitMs: number): boolean {
-    const end = this.now + limitMs;
-    while (!done()) {
-      const next = this.#agenda[0];
-      if (!next || next.at > end) return false;
-      this.#pop();
-      this.now = Math.max(this.now, next.at);
-      next.run();
-    }
-    return true;
-  }
-
-  #schedule(at: Millis, run: () => void): void {
-    const entry = { at, order: this.#order++, run };
-    let low = 0;
-    let high = this.#agenda.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      const other = this.#agenda[middle];
-      if (other && other.at <= at) low = middle + 1;
-      else high = middle;
-    }
-    this.#agenda.splice(low, 0, entry);
-  }
-
-  #pop(): void {
-    this.#agenda.shift();
   }
 }
