@@ -2,6 +2,7 @@
 import { hash32 } from "../../../hub-core/base/random.ts";
 import { rumor } from "../../../hub-core/base/wire/catalog.ts";
 import { DecodeError, decode } from "../../../hub-core/base/wire/codec.ts";
+import { isOwnLogKey } from "../../../hub-core/catalog/registry/index.ts";
 import { RECORD_KINDS } from "../../../hub-core/features.ts";
 import { Violation } from "../failure.ts";
 import type { Invariant } from "./invariant.ts";
@@ -29,8 +30,8 @@ export function sequenceUnique(): Invariant {
           throw new Violation(name, `${hub.id} stored what nobody can read: ${stored.message}`);
         // The record has not been published yet.
         if (stored.seq === 0) continue;
-        // Spares and past deletions have rows of their own, and are no part of this log.
-        if (write.key !== stored.key) continue;
+        // Spares, past deletions and absences have rows of their own, and are no part of this log.
+        if (!isOwnLogKey(write.key)) continue;
         const author = `${hub.id}/${hub.storage.epoch}`;
         claim(keys, author, stored.seq, stored.key);
         claim(contents, author, stored.seq, `${stored.key} #${hash32(JSON.stringify(stored.body))}`);
