@@ -151,7 +151,8 @@ test("a queue is reported with its length, and only an explicit load reaches 1",
   expect(reportFor({ load: 2, in_flight: 30 }).load).toBe(1);
   expect([30, 40].map((in_flight) => hasChanged(reportFor({ in_flight }), queue))).toEqual([false, true]);
   expect(hasChanged(reportFor({ load: 0.5, in_flight: 3 }), reportFor({ load: 0.5, in_flight: 4 }))).toBe(false);
-  const [idle, busy] = [reportFor({ load: 0, in_flight: 0 }), reportFor({ load: 0, in_flight: 1 })];
+  const idle = reportFor({ load: 0, in_flight: 0 });
+  const busy = reportFor({ load: 0, in_flight: 1 });
   expect([hasChanged(busy, idle), hasChanged(idle, busy)]).toEqual([true, false]);
 });
 

@@ -131,7 +131,9 @@ function bare(
 
 /** In `"a" and "b"`, the first and the last quote are no pair. In `""a""` and `'O'Brien'`, they are. */
 function closesEarly(characters: readonly string[], start: number, end: number): boolean {
-  const [first = "", second = "", last = ""] = [characters[start], characters[start + 1], characters[end - 1]];
+  const first = characters[start] ?? "";
+  const second = characters[start + 1] ?? "";
+  const last = characters[end - 1] ?? "";
   if (isInvisible(second) || isQuoted(second, second)) return false;
   const closing = characters.indexOf(last, start + 1);
   return characters.slice(closing + 1, end - 1).includes(first);
@@ -142,7 +144,8 @@ function isInvisible(character = ""): boolean {
 }
 
 function isWrapped(characters: readonly string[], start: number, end: number, kind: TypedKind): boolean {
-  const [first = "", last = ""] = [characters[start], characters[end - 1]];
+  const first = characters[start] ?? "";
+  const last = characters[end - 1] ?? "";
   if (kind === "subject") return false;
   if (WITH_STRAIGHT_QUOTES.includes(kind) && STRAIGHT_QUOTES.includes(first) && STRAIGHT_QUOTES.includes(last))
     return false;

@@ -75,7 +75,8 @@ export async function awaitIdle(
   timeoutMs: number,
   outcome: string,
 ): Promise<void> {
-  const [startedAt, busy] = [performance.now(), new Set(ids)];
+  const startedAt = performance.now();
+  const busy = new Set(ids);
   await waitFor(timeoutMs, outcome, async () => {
     for (const id of busy) {
       const waitedMs = performance.now() - startedAt;
