@@ -19,8 +19,9 @@ import { readDeployable } from "./deployable.ts";
 import { regionBuild } from "./region-build.ts";
 import { regionScript, writeScript } from "./region-script.ts";
 import { developmentScript, lastWritten, wranglerFolder } from "./repository-files.ts";
+import { reserveScriptFolder } from "./script-folder.ts";
 import { guardFile, uploadRefusal } from "./upload-check.ts";
-import { wranglerArguments, wranglerCall } from "./wrangler-call.ts";
+import { callingWrangler, wranglerCall } from "./wrangler-call.ts";
 import { entryOf, OUTDATED_FILE } from "./wrangler-toml.ts";
 
 /** Values of `WRANGLER_COMMAND` that upload nothing. */
@@ -35,8 +36,9 @@ if (!values.development && !(values.region && values.split)) {
   console.error(`Nothing was uploaded. ${OUTDATED_FILE}`);
   process.exit(1);
 }
-const args = await wranglerArguments();
-const call = wranglerCall(args, process.env);
+const caller = await callingWrangler();
+const call = wranglerCall(caller?.args ?? [], process.env);
+const isLocal = LOCAL_COMMANDS.includes(process.env.WRANGLER_COMMAND ?? "");
 /** In a clone, npm has left wrangler's folder for the project's. */
 const cwd = (process.env.npm_lifecycle_event === "before-wrangler" && process.env.INIT_CWD) || process.cwd();
 const split = values.region ? regionBuild(values.region, call, cwd) : null;
@@ -47,7 +49,7 @@ async function refusal(): Promise<string | null> {
   if (values.development && call.isRemote)
     return "The development federation runs only locally, so leave out --remote.";
   if (split?.refusal) return split.refusal;
-  if (LOCAL_COMMANDS.includes(process.env.WRANGLER_COMMAND ?? "")) return null;
+  if (isLocal) return null;
   if (values.region === undefined)
     return "Without --env this is the development federation, so name a region with --env REGION.";
   const deployable = await readDeployable(folder.federation);
@@ -82,14 +84,23 @@ async function developmentEntry(file: string): Promise<string> {
 /** wrangler runs this command in its own working directory, so it may be about to read a module in another folder. */
 function wranglerReadsEntry(): boolean {
   const isHere = resolve(call.config ?? folder.config) === folder.config || folder.directory === DIST;
-  return args.length > 0 && isHere && !call.hasOwnEntry && !split?.refusal;
+  return caller !== null && isHere && !call.hasOwnEntry && !split?.refusal;
+}
+
+// The folder's script belongs to the other wrangler, so this refusal must leave it there.
+if (split && caller && !(await reserveScriptFolder(dirname(entry), isLocal ? "local" : "upload", caller.pid))) {
+  console.error(
+    isLocal
+      ? `${values.region} is being uploaded from this folder. Run this command again when the upload has ended.`
+      : `Nothing was uploaded. wrangler dev --env ${values.region} runs in this folder, and uses the same files. Stop it, or upload with npx --no-install mpreg deploy.`,
+  );
+  process.exit(1);
 }
 
 const reason = await refusal();
 if (reason === null) {
   await buildConsole();
   if (split) {
-    const isLocal = process.env.WRANGLER_COMMAND === "dev";
     const calls = isLocal ? outgoingCallsOf(process.env.MPREG_OUTGOING_CALLS, "loopback") : undefined;
     await writeScript(dirname(entry), await regionScript(await readText(folder.federation), calls));
   } else {

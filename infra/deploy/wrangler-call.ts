@@ -40,13 +40,13 @@ const FLAGS = {
 /** These commands make a dry run of `deploy`. */
 const ONLY_BUILDING = ["build", "check"];
 
-/** Returns none where processes cannot be listed, as on Windows. */
-export async function wranglerArguments(): Promise<readonly string[]> {
-  for await (const words of ancestors()) {
+/** The wrangler that runs this build command. Null where processes cannot be listed, as on Windows. */
+export async function callingWrangler(): Promise<{ pid: number; args: readonly string[] } | null> {
+  for await (const { pid, words } of ancestors()) {
     const at = words.findIndex((word) => WRANGLER_PROGRAM.test(word));
-    if (at >= 0) return words.slice(at + 1);
+    if (at >= 0) return { pid, args: words.slice(at + 1) };
   }
-  return [];
+  return null;
 }
 
 export function wranglerCall(args: readonly string[], env: Environment): WranglerCall {

@@ -35,11 +35,17 @@ export async function commandOf(pid: number): Promise<string | null> {
   }
 }
 
-/** The words of the command lines of this process's parent, grandparent and so on. It ends where they cannot be read. */
-export async function* ancestors(): AsyncGenerator<readonly string[]> {
+export interface RunningProcess {
+  readonly pid: number;
+  /** The words of its command line. */
+  readonly words: readonly string[];
+}
+
+/** This process's parent, grandparent and so on. It ends where they cannot be read. */
+export async function* ancestors(): AsyncGenerator<RunningProcess> {
   for (let pid = process.ppid; pid > 1; pid = await parentOf(pid)) {
     const exact = await readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => null);
-    yield exact?.split("\0").slice(0, -1) ?? (await commandOf(pid))?.trim().split(" ") ?? [];
+    yield { pid, words: exact?.split("\0").slice(0, -1) ?? (await commandOf(pid))?.trim().split(" ") ?? [] };
   }
 }
 
