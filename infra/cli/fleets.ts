@@ -5,20 +5,14 @@ import { usageError } from "../base/errors.ts";
 import { refuseOlderRelease } from "../base/older-release.ts";
 import { type Access, byTier } from "../base/rollout/hub-duties.ts";
 import { buildsOf } from "../base/rollout/region-health.ts";
+import { centerOf } from "../base/rollout/roll-out.ts";
 import type { Installer, UpdatedRegion } from "../base/rollout/rolling-update.ts";
 import { bundleWorker } from "../base/runtime/bundle.ts";
 import { useStateDirectory } from "../base/runtime/files.ts";
 import { exposureWarnings } from "../base/wrangler/published-secrets.ts";
 import { buildConsole } from "../build/console/build.ts";
 import { bindingLosses } from "../deploy/bound-workers.ts";
-import { changedDefaults } from "../deploy/changed-defaults.ts";
-import {
-  deployedNow,
-  lossesOf,
-  lossRefusal,
-  previousDeployment,
-  recordDeployment,
-} from "../deploy/changed-deployment.ts";
+import { previousDeployment, recordDeployment } from "../deploy/changed-deployment.ts";
 import { AccountProblem } from "../deploy/cloudflare-api.ts";
 import { planEdgeCopies } from "../deploy/copy-namespaces.ts";
 import { hiddenOf } from "../deploy/login.ts";
@@ -36,6 +30,7 @@ import { progress } from "./output.ts";
 import { deploymentToken } from "./project-deployment.ts";
 import { mpregLine } from "./shell.ts";
 import { localPlanet } from "./target.ts";
+import { refuseUnsafeUpload } from "./unsafe-upload.ts";
 
 export interface Fleet {
   /** Runs before the first region changes, and not in a dry run. */
@@ -63,8 +58,7 @@ export async function localFleet(stateDir: string, from: string | undefined): Pr
   });
   const running = await Promise.all(regions.map(buildsOf));
   refuseOlderRelease(running.flatMap((region) => [...region.values()]).flatMap((hub) => hub?.version ?? []));
-  const center = hubs.find(({ tier }) => tier === "global")?.region;
-  return { installer: supervisorInstalls(state, bundle), regions, center, token };
+  return { installer: supervisorInstalls(state, bundle), regions, center: centerOf({ hubs }), token };
 }
 
 function supervisorInstalls(state: FederationState, { file, hash }: { file: string; hash: string }): Installer {
@@ -95,11 +89,7 @@ export async function deployedFleet(topology: string, stateDir: string, given: s
   const tool = { config, hidden: hiddenOf(deployable) };
   const { federation } = deployable;
   const previous = await previousDeployment(federation, resolve(stateDir));
-  const deployed = await deployedNow(federation, { previous, token: () => token });
-  refuseOlderRelease(deployed.versions);
-  const losses = lossesOf(federation, deployed);
-  if (losses.length > 0) throw lossRefusal(losses, deployed);
-  for (const change of changedDefaults(federation, deployed)) progress(`warning: ${change}`);
+  await refuseUnsafeUpload(federation, { previous, token: () => token });
   const regions = federation.regions.map(({ id, url }) => {
     const tiers = byTier(federation.hubs.filter(({ region }) => region === id));
     return { id, url: url ?? "", hubs: hubsOf(federation, id), token: () => token, tiers };
@@ -137,11 +127,5 @@ export async function deployedFleet(topology: string, stateDir: string, given: s
       await wrangler(tool, region, ["rollback", version, "--yes", "--message", message, ...AT_ONCE]);
     },
   };
-  return {
-    prepare,
-    installer,
-    regions,
-    center: federation.hubs.find(({ tier }) => tier === "global")?.region,
-    token: () => token,
-  };
+  return { prepare, installer, regions, center: centerOf(federation), token: () => token };
 }

@@ -43,7 +43,7 @@ export interface Deployed {
   readonly isIncomplete?: boolean;
 }
 
-interface Asking extends Pick<Deployed, "previous">, Pick<RegionAddress, "token"> {
+export interface Asking extends Pick<Deployed, "previous">, Pick<RegionAddress, "token"> {
   /** The regions that are known to have no script. */
   readonly undeployed?: readonly string[];
 }

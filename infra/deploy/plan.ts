@@ -7,6 +7,7 @@ import {
   sharedScriptOf,
 } from "../../hub-core/base/config/index.ts";
 import { ORDINARY } from "../../hub-core/services/files/cluster-shape.ts";
+import { centerOf, inRollOutOrder } from "../base/rollout/roll-out.ts";
 import { missesPerSecond, workerIsolates } from "./bill/cached-reads.ts";
 import { checksOf } from "./bill/check-usage.ts";
 import { expectedBill, type Traffic } from "./bill/expected-bill.ts";
@@ -17,7 +18,6 @@ import { paidPlanReasons } from "./bill/paid-plan.ts";
 import type { Deployable } from "./deployable.ts";
 import { type DeployableSites, deployableSites, isRouted, isWildcardHost } from "./deployable-sites.ts";
 import { type ExpectedMemory, expectedMemory } from "./expected-memory.ts";
-import { inOrder } from "./roll-out-order.ts";
 import { type Secret, secretStates } from "./secrets.ts";
 
 export interface PlannedRegion {
@@ -121,7 +121,7 @@ export function planOf(
     location_hint: locationHint,
     jurisdiction,
   }));
-  const updates = regions.map(({ region: id, hubs }) => ({ id, hubs, change: "update" as const }));
+  const updates = regions.map(({ region: id, hubs }) => ({ id, hubs }));
   const { clusters = federation.clusters.length, like = ORDINARY, cachedReads = null } = expected;
   const isolates = isolatesOf(federation, traffic);
   const calls = hubCalls(federation, traffic);
@@ -144,7 +144,7 @@ export function planOf(
     },
     gateway: federation.gateway ? { script: sharedScriptOf("tunnels", federation.name), ...federation.gateway } : null,
     private_networks: federation.privateNetworks ?? [],
-    order: inOrder(updates, federation, null).map(({ id }) => id),
+    order: inRollOutOrder(updates, centerOf(federation)).map(({ id }) => id),
     secrets: secretStates(secrets, keys, env),
     limits: limitsOf(federation, clusters),
     clusters,

@@ -1,8 +1,8 @@
 /** Inspects the deployed regions and returns the deployment steps in order. */
 import type { Federation } from "../../hub-core/base/config/index.ts";
 import { type ExpectedHealth, type RegionAddress, troubles } from "../base/rollout/region-health.ts";
+import { centerOf, inRollOutOrder } from "../base/rollout/roll-out.ts";
 import { hubsOf } from "./plan.ts";
-import { inOrder } from "./roll-out-order.ts";
 import { askFeed } from "./site-step.ts";
 import { secretsThere, type Wrangler } from "./wrangler.ts";
 
@@ -53,7 +53,11 @@ export async function survey(federation: Federation, options: SurveyOptions): Pr
     const current = runs && (await troubles(address, wanted)).size === 0;
     steps.push({ ...address, missingSecrets, change: there === null ? "new" : current ? "current" : "update" });
   }
-  return inOrder(steps, federation, canary);
+  const center = centerOf(federation);
+  // A new center goes early, because the other hubs join through it.
+  const founder = steps.find(({ id, change }) => id === center && change === "new");
+  const first = [canary, founder?.id].filter((id) => typeof id === "string");
+  return inRollOutOrder(steps, center, first);
 }
 
 /** The running regions that accept none of these peer keys. A region that does not answer is not among them. */

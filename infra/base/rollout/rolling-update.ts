@@ -1,13 +1,11 @@
-/**
- * Drains, updates, verifies and undrains one region at a time. A region that fails is rolled back, and the update
- * stops. Earlier regions stay updated, because both builds can run side by side.
- */
+/** The step of `mpreg rolling-update` for one region: drains, updates, verifies and undrains it, or else rolls it back. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../errors.ts";
 import { counted } from "../plural.ts";
 import { type Access, type Drain, hasHandedOver, regionDrained, undrain } from "./hub-duties.ts";
 import { awaitRegion, buildsOf, type RegionAddress } from "./region-health.ts";
 import { clustersAt, isNeeded, probe } from "./region-probe.ts";
+import { type Outcome, outcomeOf } from "./roll-out.ts";
 
 /** Installs a build in a region, either on the local planet or on Cloudflare. */
 export interface Installer {
@@ -25,10 +23,8 @@ export interface UpdatedRegion extends RegionAddress {
 
 export interface UpdateOptions {
   readonly installer: Installer;
-  /** Every region of the federation, in the order of the update. */
+  /** Every region of the federation. The others are asked whether they can do without this one. */
   readonly regions: readonly UpdatedRegion[];
-  /** The regions to update. The others are only queried for status. */
-  readonly only: ReadonlySet<string>;
   readonly token: Access["token"];
   /** Timeout for each step of a region's update. */
   readonly withinMs: number;
@@ -37,29 +33,10 @@ export interface UpdateOptions {
   /** Update a region even if the global group loses its quorum during the restart. */
   readonly force: boolean;
   readonly progress: (region: string, doing: string) => void;
-  readonly done: (outcome: Outcome) => void;
-  /** Checked between regions. Returning true stops the update. */
-  readonly isToStop: () => boolean;
 }
 
-export interface Outcome {
-  readonly region: string;
-  /** `refused`: the region was not changed. `broken`: both the update and the rollback failed. */
-  readonly result: "updated" | "current" | "refused" | "restored" | "broken" | "untouched";
-  readonly reason: string | null;
-}
-
-export async function rollingUpdate(options: UpdateOptions): Promise<Outcome[]> {
-  const outcomes: Outcome[] = [];
-  let isOver = false;
-  for (const region of options.regions.filter(({ id }) => options.only.has(id))) {
-    isOver ||= options.isToStop();
-    const outcome: Outcome = isOver ? outcomeOf(region, "untouched") : await new RegionUpdate(region, options).run();
-    isOver ||= outcome.result !== "updated" && outcome.result !== "current";
-    outcomes.push(outcome);
-    options.done(outcome);
-  }
-  return outcomes;
+export function updateRegion(region: UpdatedRegion, options: UpdateOptions): Promise<Outcome> {
+  return new RegionUpdate(region, options).run();
 }
 
 const HOME_WITHIN_MS = 30_000;
@@ -180,8 +157,4 @@ class RegionUpdate {
   #say(doing: string): void {
     this.#o.progress(this.#region.id, doing);
   }
-}
-
-function outcomeOf({ id }: RegionAddress, result: Outcome["result"], reason: string | null = null): Outcome {
-  return { region: id, result, reason };
 }

@@ -4,10 +4,11 @@ import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { buildsOf } from "../../../base/rollout/region-health.ts";
-import { type Outcome, rollingUpdate, type UpdatedRegion } from "../../../base/rollout/rolling-update.ts";
+import { inRollOutOrder, type Outcome, rollOut, runsBuild } from "../../../base/rollout/roll-out.ts";
+import { type UpdatedRegion, type UpdateOptions, updateRegion } from "../../../base/rollout/rolling-update.ts";
 import { readFederationState } from "../../../local/federation-state.ts";
 import { oneAtATime } from "../../../local/one-at-a-time.ts";
-import { deployedFleet, type Fleet, localFleet } from "../../fleets.ts";
+import { deployedFleet, localFleet } from "../../fleets.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { endSteps, print, progress, step } from "../../output.ts";
 import { regionNamed, separateNames } from "../../parse-name.ts";
@@ -48,27 +49,26 @@ export function rollingUpdateCommand(command: Command): Command {
     .action(update);
 }
 
-async function update(named: string | undefined, typed: RollingUpdateOptions): Promise<void> {
-  const withinMs = waitOf(typed.timeout, "--timeout");
-  const watchMs = waitOf(typed.watch, "--watch");
-  if (named !== undefined && typed.from !== undefined)
+async function update(named: string | undefined, options: RollingUpdateOptions): Promise<void> {
+  const withinMs = waitOf(options.timeout, "--timeout");
+  const watchMs = waitOf(options.watch, "--watch");
+  if (named !== undefined && options.from !== undefined)
     throw usageError("--from works only for the local planet: Cloudflare always gets this installation's build");
-  const topology = named ?? (await ownFederation(typed));
+  const topology = named ?? (await ownFederation(options));
   const fleet =
     topology === undefined
-      ? await localFleet(typed.stateDir, typed.from)
-      : await deployedFleet(topology, typed.stateDir, typed.token);
+      ? await localFleet(options.stateDir, options.from)
+      : await deployedFleet(topology, options.stateDir, options.token);
   const { installer, token } = fleet;
   warnOfIgnoredUrl(
     `This command updates ${topology ? `the federation of ${topology}` : "the local planet"}`,
     fleet.regions,
   );
   const known = fleet.regions.map(({ id }) => id);
-  const only = typed.regions?.map((name) => regionNamed(name, known));
-  const options = { ...typed, ...(only && { regions: only }) };
-  const regions = inOrder(fleet, only);
-  if (options.dryRun) return plan(regions, installer.build, options);
+  const only = options.regions?.map((name) => regionNamed(name, known));
+  const regions = inRollOutOrder(fleet.regions, fleet.center, only);
   const chosen = regions.filter(({ id }) => only?.includes(id) ?? true);
+  if (options.dryRun) return plan(chosen, installer.build, options);
   const ids = chosen.map(({ id }) => id);
   // The drain of an interrupted update looks like that of an operator.
   const drained = (await Promise.all(chosen.map(stateOf))).flatMap(({ draining }) => draining);
@@ -77,28 +77,27 @@ async function update(named: string | undefined, typed: RollingUpdateOptions): P
   const undrain = ({ id, url }: UpdatedRegion): string =>
     mpregLine(`undrain ${quoted(id)}${topology === undefined ? "" : ` --url ${quoted(url)}`}`, options.stateDir);
   const ended: Outcome[] = [];
-  const stopping = stopBetweenRegions(() => interruptionLines(chosen, ended, undrain));
+  const signal = stopBetweenRegions(() => interruptionLines(chosen, ended, undrain));
+  const updating: UpdateOptions = {
+    installer,
+    regions,
+    token,
+    withinMs,
+    watchMs,
+    force: options.force ?? false,
+    progress: (region, doing) => step(`${region}: ${doing}`),
+  };
+  const done = (outcome: Outcome): void => {
+    ended.push(outcome);
+    progress(`${outcome.region}: ${SAID[outcome.result]}`);
+  };
   const run = (): Promise<Outcome[]> =>
-    rollingUpdate({
-      installer,
-      regions,
-      only: new Set(ids),
-      token,
-      withinMs,
-      watchMs,
-      force: options.force ?? false,
-      progress: (region, doing) => step(`${region}: ${doing}`),
-      done: (outcome) => {
-        ended.push(outcome);
-        progress(`${outcome.region}: ${SAID[outcome.result]}`);
-      },
-      isToStop: () => stopping.aborted,
-    });
+    rollOut(chosen, { update: (region) => updateRegion(region, updating), done, signal });
   const outcomes = await oneAtATime(options.stateDir, "rolling-update", run);
   endSteps();
   const { build } = installer;
   const body = { build, regions: outcomes };
-  const left = outcomes.filter(({ result }) => result !== "updated" && result !== "current");
+  const left = outcomes.filter((outcome) => !runsBuild(outcome));
   if (left.length === 0)
     return print(options.json, body, () => `${counted(outcomes.length, "region runs", "regions run")} build ${build}`);
   const states = await Promise.all(regions.map(stateOf));
@@ -142,17 +141,6 @@ const SAID: Readonly<Record<Outcome["result"], string>> = {
   untouched: "not touched",
 };
 
-/**
- * Orders regions: the named ones first, then by size. The global hub's region is last, because all others depend on it.
- */
-function inOrder({ regions, center }: Fleet, wanted: readonly string[] = []): UpdatedRegion[] {
-  const rank = (id: string): number => {
-    const named = wanted.indexOf(id);
-    return named >= 0 ? named - wanted.length : Number(id === center);
-  };
-  return regions.toSorted((a, b) => rank(a.id) - rank(b.id) || a.hubs.length - b.hubs.length);
-}
-
 /** The first Ctrl-C stops after the current region. The second stops immediately. */
 function stopBetweenRegions(states: () => readonly string[]): AbortSignal {
   const stopping = new AbortController();
@@ -169,8 +157,7 @@ function stopBetweenRegions(states: () => readonly string[]): AbortSignal {
   return stopping.signal;
 }
 
-async function plan(regions: readonly UpdatedRegion[], build: string, options: RollingUpdateOptions): Promise<void> {
-  const chosen = regions.filter(({ id }) => options.regions?.includes(id) ?? true);
+async function plan(chosen: readonly UpdatedRegion[], build: string, options: RollingUpdateOptions): Promise<void> {
   const steps = await Promise.all(
     chosen.map(async (region) => {
       const [running] = [...(await buildsOf(region)).values()];

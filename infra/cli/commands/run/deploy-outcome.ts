@@ -4,7 +4,7 @@ import { CommandError, EXIT } from "../../../base/errors.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { RegionUnhealthy } from "../../../base/rollout/region-health.ts";
 import { AccountProblem } from "../../../deploy/cloudflare-api.ts";
-import type { RollOut } from "../../../deploy/roll-out.ts";
+import type { DeployedRegions } from "../../../deploy/deploy-regions.ts";
 import type { RegionStep } from "../../../deploy/survey.ts";
 import type { Workspace } from "../../../deploy/workspace.ts";
 import { AT_ONCE, WranglerFailed } from "../../../deploy/wrangler.ts";
@@ -45,7 +45,7 @@ export function stateLines({ steps, stages, build, renewsSecrets, isCutApart }: 
 }
 
 /** Throws if a region failed. */
-export function reportOf({ deployed, failed, untouched }: RollOut, progress: Progress): object {
+export function reportOf({ deployed, failed, untouched }: DeployedRegions, progress: Progress): object {
   const { build, config, steps } = progress;
   const body = { build, deployed, failed: failed?.region ?? null, untouched };
   if (failed === null) return body;

@@ -15,7 +15,6 @@ import { bareKey } from "../../../../hub-core/base/input/shared-key.ts";
 import type { DnsHost } from "../../../../hub-core/sites/dns/answers.ts";
 import { callOk, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
-import { refuseOlderRelease } from "../../../base/older-release.ts";
 import { counted } from "../../../base/plural.ts";
 import type { RegionAddress } from "../../../base/rollout/region-health.ts";
 import {
@@ -31,12 +30,8 @@ import { type Account, registerSubdomain } from "../../../deploy/account.ts";
 import { lostByUpload } from "../../../deploy/attachments.ts";
 import { expectedBill } from "../../../deploy/bill/expected-bill.ts";
 import { bindingLosses, loweredRole } from "../../../deploy/bound-workers.ts";
-import { changedDefaults } from "../../../deploy/changed-defaults.ts";
 import {
-  type Deployed,
-  deployedNow,
   lossesOf,
-  lossRefusal,
   previousDeployment,
   recordDeployment,
   rejects,
@@ -45,6 +40,7 @@ import {
 } from "../../../deploy/changed-deployment.ts";
 import { type Attachment, mayBeInUse, replacedFile, saveReplaced } from "../../../deploy/claims.ts";
 import { planEdgeCopies } from "../../../deploy/copy-namespaces.ts";
+import { deployRegions } from "../../../deploy/deploy-regions.ts";
 import { type Deployable, PEER_KEY } from "../../../deploy/deployable.ts";
 import { addressesOf, type DeployableSites, isRouted, isWildcardHost } from "../../../deploy/deployable-sites.ts";
 import { TUNNELS } from "../../../deploy/gateway-script.ts";
@@ -54,7 +50,6 @@ import { awaitName } from "../../../deploy/new-names.ts";
 import { openPathWarnings } from "../../../deploy/open-paths.ts";
 import { hubsOf, trafficWith } from "../../../deploy/plan.ts";
 import { isRefusedAsFreePlan, requirePaidPlan } from "../../../deploy/plan-limit.ts";
-import { rollOut } from "../../../deploy/roll-out.ts";
 import { previousOf, secretStates, secretValues } from "../../../deploy/secrets.ts";
 import { type SiteStep, SitesNotReady, servesUnrouted } from "../../../deploy/site-step.ts";
 import { isFounded, type RegionStep, regionsWithOtherKey, type SurveyOptions, survey } from "../../../deploy/survey.ts";
@@ -87,9 +82,11 @@ import { deploymentToken } from "../../project-deployment.ts";
 import { reportingInterruption } from "../../stop-signals.ts";
 import { type Column, table, wrapped } from "../../table.ts";
 import { jsonOption, stateDirOption, tokenOption } from "../../target.ts";
+import { refuseUnsafeUpload } from "../../unsafe-upload.ts";
 import { homePageFaults } from "../../verify/sites.ts";
+import { visibleLine } from "../../visible.ts";
 import { verifyDeployment, verifySummary } from "../observe/verify.ts";
-import { applyDeclaration, declarationIn, homePageWarnings } from "../sites/apply.ts";
+import { applyDeclaration, declarationIn, homePageWarnings, undoneByPipeline } from "../sites/apply.ts";
 import { refuseShortKeys } from "../values.ts";
 import {
   adoptSubdomain,
@@ -261,7 +258,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   const result = await reportingInterruption(
     () => progress(["the deployment was interrupted", ...stateLines(state)].join("\n")),
     () =>
-      rollOut(steps, {
+      deployRegions(steps, {
         wrangler: tool,
         wanted,
         founding,
@@ -344,6 +341,15 @@ async function awaitAddresses(probes: readonly AddressProbe[], withinMs: number)
 
 /** `confirmHosts` has already asked about the DNS records. */
 async function applyFirst(edge: Target, declaration: Declaration, mayStop: boolean, stateDir: string): Promise<void> {
+  // Every pipeline needs `--yes` to deploy at all, so that flag cannot stand for this decision.
+  const undone = await undoneByPipeline(edge, declaration, { stateDir, source: SITES_FILE });
+  if (undone.length > 0)
+    throw new SitesNotReady(
+      [
+        ...undone.map(visibleLine),
+        `${SITES_FILE} was not applied. Correct it, or first apply it with npx --no-install mpreg apply --yes.`,
+      ].join("\n"),
+    );
   const applied = await applyDeclaration(edge, declaration, { takeOver: true, stateDir });
   const { version, failing, home_pages: faults = [] } = applied;
   progress(`applied ${SITES_FILE} as version ${version}`);
@@ -439,7 +445,10 @@ async function surveyRegions(
       running,
       options.renewSecrets || options.token ? undefined : token,
     );
-  await refuseLosses(federation, all, { previous, token }, options);
+  const undeployed = all.filter(({ change }) => change === "new").map(({ id }) => id);
+  const deployed = await refuseUnsafeUpload(federation, { previous, token, undeployed }, options.leaveBehind);
+  if (deployed.listed === null && deployed.previous === null && running.length > 0)
+    progress(`warning: ${UNNOTICED} ${TO_ASK}`);
   const change = { previous, next: federation, regions: running.map(({ id }) => id) };
   const losses = [...renewal.losses, ...(await bindingLosses(account, change))];
   const founding = !founded && all.length === federation.regions.length ? all : [];
@@ -572,23 +581,6 @@ async function lookAround(
       ...lacking.map((name) => `  export ${name}=${known}`),
     ].join("\n"),
   );
-}
-
-async function refuseLosses(
-  federation: Federation,
-  steps: readonly RegionStep[],
-  known: Pick<Deployed, "previous"> & Pick<RegionAddress, "token">,
-  { leaveBehind }: DeployOptions,
-): Promise<void> {
-  const undeployed = steps.filter(({ change }) => change === "new").map(({ id }) => id);
-  const deployed = await deployedNow(federation, { ...known, undeployed });
-  refuseOlderRelease(deployed.versions);
-  const losses = lossesOf(federation, deployed);
-  if (losses.length > 0 && !leaveBehind) throw lossRefusal(losses, deployed);
-  for (const loss of losses) progress(`left behind: ${loss}`);
-  for (const change of changedDefaults(federation, deployed)) progress(`warning: ${change}`);
-  if (deployed.listed === null && deployed.previous === null && undeployed.length < steps.length)
-    progress(`warning: ${UNNOTICED} ${TO_ASK}`);
 }
 
 function stepTable(steps: readonly RegionStep[], renewed: readonly string[]): string {

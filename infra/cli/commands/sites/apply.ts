@@ -91,8 +91,7 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
   const read = await sitesFileIn(file, { acceptsOnlyReceivers: true });
   const declaration = read.declaration as Declaration;
   const target = await resolveTarget(options, OWN_ROLE);
-  const json = { declaration, dry_run: true, force: options.force, allow: options.allow };
-  const preview = once(() => callOk(target, ({ api }) => api.sites.apply.$post({ header: BRIEF, json }), SLOW));
+  const preview = previewOf(target, declaration, options);
   if (read.hasOnlyReceivers) await refuseRemovals(preview);
   if (target.servers && !options.force) {
     await refuseSecondFile(file, preview);
@@ -102,12 +101,10 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
   const exported = `mpreg export --namespace ${namespace}`;
   const advice = `An apply replaces all that its namespace declares. To keep the rest, merge this file with the output of ${exported}`;
   const allow = await guardUnlessRefused(target, preview, options, advice);
-  if (!options.dryRun && !options.overwrite && (await isPipeline(options.stateDir, namespace, file)))
-    await guard(
-      await orUnknown(undoneRollback(target, await preview())),
-      options,
-      `Correct the file, or copy the output of ${exported}`,
-    );
+  if (!options.dryRun && !options.overwrite) {
+    const undone = await undoneByPipeline(target, declaration, { ...options, source: file }, preview);
+    await guard(undone, options, `Correct the file, or copy the output of ${exported}`);
+  }
   const applied = await applyDeclaration(target, declaration, { ...options, allow, source: file });
   report(applied, options);
   await awaitSingleActive(target, applied, options);
@@ -123,6 +120,22 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
     progress(
       `note: at the last deployment from this folder, the site script did not have ${undeployed.join(", ")}. To attach new hosts, run mpreg deploy${typed === undefined ? "" : " FEDERATION-FILE --sites-only --sites SITES-FILE…"}`,
     );
+}
+
+function previewOf(target: Target, declaration: Declaration, options: Pick<ChangeOptions, "force" | "allow">): Preview {
+  const json = { declaration, dry_run: true, force: options.force, allow: options.allow };
+  return once(() => callOk(target, ({ api }) => api.sites.apply.$post({ header: BRIEF, json }), SLOW));
+}
+
+/** Names what a pipeline's apply would undo of the latest rollback. Other callers have receipts, which the hubs check. */
+export async function undoneByPipeline(
+  target: Target,
+  declaration: Declaration,
+  { stateDir, source }: { readonly stateDir: string; readonly source: string },
+  preview: Preview = previewOf(target, declaration, {}),
+): Promise<string[]> {
+  if (!(await isPipeline(stateDir, declaration.namespace ?? DEFAULT_NAMESPACE, source))) return [];
+  return orUnknown(undoneRollback(target, await preview()));
 }
 
 /** An edge with an earlier catalog still sends writes to the standbys. */
