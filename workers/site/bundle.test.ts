@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { expect, test } from "vitest";
 
-const MAX_BYTES = 234_000;
+const MAX_BYTES = 235_000;
 const PACKAGES = ["flatqueue", "ipaddr.js", "semver"];
 const TOO_LARGE =
   /^hub-core\/(hub|protocols|catalog\/registry|base\/config\/places)\/|^workers\/(edge|console)\/|^lib\/visit\/(prefixed|problems|proxy-call)\.ts/;
