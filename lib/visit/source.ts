@@ -95,7 +95,7 @@ export interface HealthSource {
   countBroken(cluster: ClusterId): void;
   /** False if the request says nothing about an endpoint, because its caller has picked it. */
   readonly givesSamples: boolean;
-  /** False at an edge whose hub is of 0.5.0. A slow read then waits as it did in that version. */
+  /** False at an edge that has no findings from a hub, which could stop the hedges of an overload. */
   readonly watchesReads: boolean;
   hasRoomForSample(): boolean;
   /** An urgent sample is worth a call to the hubs before one is due. */

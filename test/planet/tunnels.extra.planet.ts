@@ -310,7 +310,7 @@ test("a token opens tunnels only in its namespaces, and the gateway serves nobod
   expect(await planet.call(null, accessPath("default", "web-1"))).toMatchObject({ status: 403 });
   const { gateway, grant } = (await planet.call(null, accessPath("other", "web-1"), { headers })).body as TunnelAccess;
   const dial = (given: string) =>
-    new WebSocket(`${gateway}${DIAL_PATH}?object=0`, { headers: { ...headers, [GRANT_HEADER]: given } });
+    new WebSocket(`${gateway}${DIAL_PATH}?object=0&verbatim`, { headers: { ...headers, [GRANT_HEADER]: given } });
   await expect(once(dial(grant.slice(0, -3)), "open")).rejects.toThrow("401");
   const namesake = dial(grant);
   await once(namesake, "open");

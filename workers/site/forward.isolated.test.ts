@@ -390,7 +390,7 @@ describe("affinity", () => {
     expect([await world.read("/", session), await world.read("/", { cookie })]).toEqual(["a", "a"]);
   });
 
-  test("a cookie of the previous release, which has no third signature, stays valid", async () => {
+  test("a cookie without the third signature stays valid", async () => {
     const { world, session } = await signedIn();
     const response = await world.visit("/", { cookie: session.cookie.slice(0, -16) });
     expect([await response.text(), cookieOf(response)]).toEqual(["a", ""]);

@@ -1,9 +1,6 @@
 /** The assumptions that hubs and agents share about a silent agent. */
 import type { DurationMs } from "../types.ts";
-import { REASONS } from "../wire/causes.ts";
 
-/** Begins the reason of a cluster whose TTL has expired. */
-export const NO_HEARTBEAT = REASONS.heartbeat;
 /** The reason of a cluster that its own agent has drained. Unlike an operator's drain, that is no decision. */
 export const AGENT_LEAVES = "drained by its agent";
 /** After an outage of the hubs, an agent of any release needs at most a failed attempt of 10 s and a pause of 30 s. */

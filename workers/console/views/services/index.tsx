@@ -132,8 +132,8 @@ function linkToClusters({ service, namespace, detail }: StatusRow): VNode {
   );
 }
 
-function Summary({ page: { totals }, filter: { search, service, namespace } }: Found): VNode {
-  if (!totals) return <p class="hint">The hub that answers has not been updated yet. It cannot search or count.</p>;
+function Summary({ page: { totals }, filter: { search, service, namespace } }: Found): VNode | null {
+  if (!totals) return null;
   const all = counted(totals.clusters, "cluster");
   const isFiltered = Boolean(search || service || namespace);
   return (

@@ -1,4 +1,4 @@
-/** A backup lists the windows beside its clusters, because a new field in an entry would fail the checksum of 0.4.0. */
+/** A backup lists the windows beside its clusters, with a checksum of their own. The files have had this form since 0.5.0. */
 import { type Backup, checksumOf, checksumOfPage } from "./schemas.ts";
 
 export async function separateWindows(backup: Backup): Promise<Backup> {
