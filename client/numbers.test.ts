@@ -1,5 +1,6 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "./connect.ts";
+import { readJson } from "./numbers.ts";
 
 const STORED = "[9007199254740991,9007199254740992,-9223372036854775807,0.30000000000000004,1e+21]";
 const VALUE = [9007199254740991, 9007199254740992n, -9223372036854775807n, 0.30000000000000004, 1e21];
@@ -53,3 +54,18 @@ test.each([Number.NaN, Number.POSITIVE_INFINITY, { rates: [Number.NEGATIVE_INFIN
     expect(bodies).toEqual([]);
   },
 );
+
+test("a browser that gives a reviver no source text reads ordinary numbers, and never rounds a large one", () => {
+  const { parse } = JSON;
+  const spy = vi
+    .spyOn(JSON, "parse")
+    .mockImplementation((text, reviver) =>
+      parse(text, reviver && ((name, value) => Reflect.apply(reviver, null, [name, value]))),
+    );
+  onTestFinished(() => spy.mockRestore());
+  expect(readJson('{"id":"1234567890123456","version":9007199254740991}')).toEqual({
+    id: "1234567890123456",
+    version: 9007199254740991,
+  });
+  expect(() => readJson("9007199254740993")).toThrow(TypeError);
+});

@@ -15,6 +15,8 @@ export function readJson(text: string, exactNumber?: ExactNumber): unknown {
   if (exactNumber === undefined && !LONG_INTEGER.test(text)) return JSON.parse(text);
   return JSON.parse(text, (_name, value, context) => {
     if (typeof value !== "number") return value;
+    // Older browsers pass no `context`, and ordinary reads must work there.
+    if (exactNumber === undefined && Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
     const { source } = context;
     const isInexact = isLargeInteger(source) || (exactNumber !== undefined && String(value) !== source);
     return isInexact ? (exactNumber ?? BigInt)(source) : value;
