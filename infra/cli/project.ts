@@ -9,9 +9,9 @@ import { quoted } from "../base/quoted.ts";
 import { readText, UnusablePath } from "../base/runtime/files.ts";
 import { isAlive } from "../base/runtime/processes.ts";
 import { entriesOf } from "../base/wrangler/folders.ts";
+import { parseSecrets } from "../deploy/secrets-file.ts";
 import { DEFAULT_STATE_DIR, federationFile } from "../local/federation-state.ts";
 import { progress } from "./output.ts";
-import { parseSecrets } from "./secrets-file.ts";
 
 export const FEDERATION_FILE = "mpreg-federation.yaml";
 export const SITES_FILE = "sites.yaml";

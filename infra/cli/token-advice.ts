@@ -5,8 +5,8 @@ import { passToken, type Target } from "../base/api.ts";
 import { inProject } from "../base/project-folder.ts";
 import { readText } from "../base/runtime/files.ts";
 import type { Role } from "../base/runtime/tokens.ts";
+import { parseSecrets } from "../deploy/secrets-file.ts";
 import { FEDERATION_FILE, projectFederation, SECRETS_FILE } from "./project.ts";
-import { parseSecrets } from "./secrets-file.ts";
 
 type Advice = NonNullable<Target["tokenAdvice"]>;
 

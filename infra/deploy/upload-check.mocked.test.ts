@@ -65,6 +65,23 @@ test.each([
   expect(await upload("--env us-east", text, env)).toContain(reason);
 });
 
+test.each([
+  [`'${A}$hush'`, "wrangler would replace a $ in JWT_SECRET_KEY"],
+  [`'${A}\${hush}'`, "wrangler would replace a $ in JWT_SECRET_KEY"],
+  [`'${A}\\$'`, "wrangler would replace a $ in JWT_SECRET_KEY"],
+  [`${A}#hush`, "FILE:2: JWT_SECRET_KEY has a #"],
+])("the key %s, which wrangler would change, is refused unless the environment has it", async (written, reason) => {
+  const refusal = await upload("--env us-east", lines(A, written));
+  expect(refusal).toContain(reason);
+  expect(refusal).not.toContain("hush");
+  expect(await upload("--env us-east", lines(A, written), { JWT_SECRET_KEY: `${A}$hush` })).toBeNull();
+});
+
+test("a $ that wrangler keeps is uploaded", async () => {
+  expect(await upload("--env us-east", lines(`'${A}$1$'`))).toBeNull();
+  expect(await upload("--env us-east", JSON.stringify({ MPREG_PEER_KEY: `${A}$hush` }))).toBeNull();
+});
+
 test("a value may come from the environment, and a file may leave a secret out", async () => {
   expect(await upload("--env us-east", lines("", `\${KEY}`), { MPREG_PEER_KEY: A, KEY: A })).toBeNull();
   expect(await upload("--env us-east", lines(`\${KEY:-x}`), { KEY: A })).toBeNull();

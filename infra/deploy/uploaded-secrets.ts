@@ -8,33 +8,47 @@ import { readDisposableJson, readText, writeJson } from "../base/runtime/files.t
 import { fingerprintOf } from "../base/runtime/secrets.ts";
 import type { Deployable } from "./deployable.ts";
 import { previousOf, secretStates } from "./secrets.ts";
+import { parseSecrets } from "./secrets-file.ts";
 import type { WranglerCall } from "./wrangler-call.ts";
 
 type Values = Readonly<Record<string, string | undefined>>;
 /** For each region, the fingerprints of the keys in its last upload from this folder. */
 type Fingerprints = Readonly<Record<string, Values>>;
 
-export interface UploadedSecrets {
-  readonly region: string;
-  readonly file: string;
+interface FileContents {
   readonly values: Values;
   /** The names whose values come from the environment instead of the file. */
   readonly overridden: readonly string[];
+  /** The names whose values wrangler would change in part, although the commands take them as they are written. */
+  readonly altered: readonly string[];
+  /** Each begins with the number of its line. */
+  readonly errors: readonly string[];
+}
+
+export interface UploadedSecrets extends FileContents {
+  readonly region: string;
+  readonly file: string;
   /** The overridden names whose values wrangler has loaded from a file of the user's own Worker. */
   readonly foreign: readonly { readonly name: string; readonly source: string }[];
 }
 
 const ONLY_VARIABLE = /^\$(?:(\w+)|\{(\w+)(?::?-([^{}]*))?\})$/;
+/** wrangler replaces a variable and `\$` also in single quotes. */
+const EXPANDED = /\$[A-Za-z_{]|\\\$/;
 
 /** Returns the reason why wrangler must not upload these secrets, or null. */
 export async function secretsRefusal(
   deployable: Deployable,
-  { region, file, values, overridden, foreign: [foreign] }: UploadedSecrets,
+  { region, file, values, overridden, altered, errors, foreign: [foreign] }: UploadedSecrets,
   stateDir: string,
 ): Promise<string | null> {
   const { federation, secrets, keys } = deployable;
   if (foreign)
     return `Your Worker's ${foreign.name} in ${foreign.source} would replace the federation's in ${file}. Move your Worker's variables to .dev.vars, which wrangler does not read for an upload.`;
+  if (errors.length > 0) return errors.map((error) => `${file}:${error}`).join("\n");
+  const changed = secrets.flatMap((name) => [name, previousOf(name)]).find((name) => altered.includes(name));
+  if (changed)
+    return `wrangler would replace a $ in ${changed} of ${file}, even in quotes, and upload another value. Export ${changed}, because wrangler takes a variable as it is. If wrangler has uploaded this file before, correct all regions with npx --no-install mpreg deploy --renew-secrets.`;
   const subject = (name: string): string =>
     overridden.includes(name) ? `The environment variable ${name}, which overrides ${file},` : `${name} in ${file}`;
 
@@ -92,7 +106,8 @@ export async function readSecrets(
   workerFolder: string | null,
 ): Promise<UploadedSecrets | null> {
   if (region === undefined || file === undefined || !(await stat(file).catch(() => null))?.isFile()) return null;
-  const { values, overridden } = valuesOf(await readText(file), env);
+  const contents = contentsOf(await readText(file), env);
+  const { overridden } = contents;
   const loadedFrom = async (source: string): Promise<UploadedSecrets["foreign"]> => {
     if (workerFolder === null || overridden.length === 0) return [];
     const loaded = parse(await readFile(join(workerFolder, source), "utf8").catch(() => ""));
@@ -101,17 +116,17 @@ export async function readSecrets(
   const foreign = (
     await Promise.all([".env", ".env.local", `.env.${region}`, `.env.${region}.local`].map(loadedFrom))
   ).flat();
-  return { region, file, values, overridden, foreign };
+  return { region, file, ...contents, foreign };
 }
 
 /**
  * Reads the file as wrangler does. JSON is taken as it is. In lines of NAME=value, a variable of the environment
  * replaces the line of the same name, even if it is empty, and `$NAME` or `${NAME:-default}` is substituted.
  */
-function valuesOf(text: string, env: Values): { readonly values: Values; readonly overridden: readonly string[] } {
+function contentsOf(text: string, env: Values): FileContents {
   try {
     const strings = Object.entries(JSON.parse(text.trim())).filter(([, value]) => typeof value === "string");
-    return { values: Object.fromEntries(strings) as Values, overridden: [] };
+    return { values: Object.fromEntries(strings) as Values, overridden: [], altered: [], errors: [] };
   } catch {
     const written = parse(text);
     const substituted = (value = ""): string =>
@@ -119,10 +134,13 @@ function valuesOf(text: string, env: Values): { readonly values: Values; readonl
         ONLY_VARIABLE,
         (_, bare, braced, fallback = "") => env[bare ?? braced] || written[bare ?? braced] || fallback,
       );
+    const isAltered = (value = ""): boolean => EXPANDED.test(value) && !ONLY_VARIABLE.test(value);
     const names = Object.keys(written);
     return {
       values: Object.fromEntries(names.map((name) => [name, env[name] ?? substituted(written[name])])),
       overridden: names.filter((name) => env[name] !== undefined && env[name] !== written[name]),
+      altered: names.filter((name) => env[name] === undefined && isAltered(written[name])),
+      errors: parseSecrets(text, env).errors,
     };
   }
 }

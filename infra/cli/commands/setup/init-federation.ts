@@ -23,13 +23,13 @@ import {
   wranglerFolder,
   writeRepositoryFiles,
 } from "../../../deploy/repository-files.ts";
+import { parseSecrets } from "../../../deploy/secrets-file.ts";
 import { BINDING, bindingText, type WorkerBinding, withBinding } from "../../../deploy/worker-binding.ts";
 import { topologyToDeploy } from "../../files-to-deploy.ts";
 import { type Consent, guard } from "../../guard.ts";
 import { hideProjectSecrets } from "../../hide-secrets.ts";
 import { print, progress } from "../../output.ts";
 import { commandNamespace, FEDERATION_FILE, hasServers, SECRETS_FILE } from "../../project.ts";
-import { parseSecrets } from "../../secrets-file.ts";
 
 export interface FederationOptions extends Consent {
   readonly worker?: boolean;

@@ -20,7 +20,7 @@ test.each(["hush#hush", "#hush", "'hush", '"hush', '"hush\\"hush"', "'hush'hush"
     const { errors } = parseSecrets(text, {});
     expect(errors).toEqual([expect.stringMatching(/^3: A /)]);
     expect(errors.join()).not.toContain("hush");
-    expect(parseSecrets(text, { A: "set" }).errors).toEqual([]);
+    expect(parseSecrets(`A=${value}\nB=hush\n`, { A: "set" }).errors).toEqual([]);
   },
 );
 
@@ -35,4 +35,14 @@ test.each([
   ["A='hush\\'\n# the others'\n", "1: A has"],
 ])("%j is refused, because wrangler would upload another secret", (text, reason) => {
   expect(parseSecrets(text, {}).errors).toEqual([expect.stringContaining(reason)]);
+});
+
+test.each([
+  ["A=1\n# old\u2028B=hush", {}],
+  ["A=1\n# old\u2029B: hush", {}],
+  ["A=1\nC='open\nB='hush'", { C: "set" }],
+])("%j with the environment %j is refused, because wrangler would upload one more secret", (text, env) => {
+  const { errors } = parseSecrets(text, env);
+  expect(errors).toEqual([expect.stringMatching(/^2: wrangler would find another NAME=value/)]);
+  expect(errors.join()).not.toContain("hush");
 });

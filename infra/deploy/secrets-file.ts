@@ -18,9 +18,17 @@ const ENTRY = /[ \t]*(?:(?:export[ \t]+)?([\w.-]+)[ \t]*=(?:[ \t]*(["'`])(.*?)\2
 const UNCLEAR =
   "has a #, a quote or a \\ that programs read differently. Put the whole value in quotes of a kind that it does not contain, preferably single ones";
 
+/** dotenv also ends a line at U+2028 and U+2029, and looks for entries inside a value whose quotes do not match. */
+const HIDES_ENTRY =
+  "wrangler would find another NAME=value here, after an invisible line break or a quote without its partner. Type the line again";
+
+/** The default parser takes quadratic time for empty lines. */
+const FAST = { fast: true };
+
 /** Leaves out the variables that `env` sets. */
 export function parseSecrets(text: string, env: Environment): Secrets {
   const spelled = new Map<string, { readonly line: number; readonly value: string }>();
+  const hiding: string[] = [];
   const errors: string[] = [];
   const warnings: string[] = [];
   let next = 1;
@@ -30,6 +38,7 @@ export function parseSecrets(text: string, env: Environment): Secrets {
     const rest = tail.replace(/\s#.*/, "").trim();
     if (name === undefined && /^[^#]/.test(rest))
       errors.push(`${line}: this line is not NAME=value. Correct or remove it`);
+    if (Object.keys(parse(entry, FAST)).some((found) => found !== name)) hiding.push(`${line}: ${HIDES_ENTRY}`);
     if (name === undefined || env[name]) continue;
     const value = quoted ?? rest;
     if (quote !== "'" && /\$[\w{($]|[\\`]/.test(value))
@@ -40,12 +49,11 @@ export function parseSecrets(text: string, env: Environment): Secrets {
     if (quote === undefined ? /^["'`]/.test(rest) : rest !== "") errors.push(`${line}: ${name} ${UNCLEAR}`);
     else spelled.set(name, { line, value: quote === '"' ? value.replaceAll("\\n", "\n") : value });
   }
-  // The default parser takes quadratic time for empty lines.
-  const read = parse(text, { fast: true });
+  const read = parse(text, FAST);
   const values = new Map<string, string>();
   for (const [name, { line, value }] of spelled) {
     if (read[name] === value) values.set(name, value);
     else errors.push(`${line}: ${name} ${UNCLEAR}`);
   }
-  return { values, errors, warnings };
+  return { values, errors: errors.length > 0 ? errors : hiding, warnings };
 }
