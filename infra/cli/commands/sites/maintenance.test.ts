@@ -30,12 +30,14 @@ test.each([
 ])("SITE-32: maintenance on %s", async (_, timeout, message) => {
   const site = { namespace: "default", hosts: ["shop.example"], service: "web", paths: [] };
   const web = { namespace: "default", name: "web", clusters: [{ cluster_id: "a" }] };
+  const link = "https://shop.example/?mpreg-pass=team";
   const idleMs = [0, 0, 5];
   edge.says = ({ url }) =>
     url.startsWith("/api/traffic/use")
       ? [200, { views: [{ idle_ms: idleMs.shift() }], silent: [], report_ms: 1 }]
-      : [200, { sites: [site], services: [web], hosts: site.hosts, spread_ms: 0 }];
+      : [200, { sites: [site], services: [web], hosts: site.hosts, link, spread_ms: 0 }];
   const { out, messages } = await runGuarded(edge, "maintenance", "on", "shop.example", "--timeout", timeout);
   expect(out + messages).toContain(message);
+  expect(out + messages).toContain(link);
   expect(idleMs.length === 0).toBe(timeout !== "0");
 });

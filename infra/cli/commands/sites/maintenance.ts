@@ -53,19 +53,24 @@ async function turn(on: boolean, typed: string, options: TurnOptions): Promise<v
   const answer = await withHint(switched, ["site_unknown"], () =>
     sites.length === 0 || !host.includes(".") ? NOT_A_SITE : undefined,
   );
-  // The next line of a script may stop the database.
-  await waitOut("the change reaches every visitor", answer.spread_ms);
-  if (on && site) await awaitIdle(target, clustersClosedWith(site, list), timeoutMs, "Maintenance is on");
-  endSteps();
   // A local planet serves its sites at the port of its API.
   const local = host.endsWith(".localhost") ? Object.assign(new URL(target.url), { hostname: host }) : null;
   const origin = (hasScheme ? url : local)?.origin;
   const link = answer.link && origin ? `${origin}/${new URL(answer.link).search}` : answer.link;
+  const linkText = `This link lets your team through:\n${link}`;
+  // The next line of a script may stop the database.
+  await waitOut("the change reaches every visitor", answer.spread_ms);
+  try {
+    if (on && site) await awaitIdle(target, clustersClosedWith(site, list), timeoutMs, "Maintenance is on");
+  } catch (error) {
+    // The site is closed all the same, and no other command prints the link.
+    progress(linkText);
+    throw error;
+  }
+  endSteps();
   const hosts = answer.hosts.join(", ");
   print(options.json, { ...answer, link }, () =>
-    on
-      ? `maintenance is on for ${hosts}\nThis link lets your team through:\n${link}`
-      : `maintenance is off for ${hosts}`,
+    on ? `maintenance is on for ${hosts}\n${linkText}` : `maintenance is off for ${hosts}`,
   );
 }
 
