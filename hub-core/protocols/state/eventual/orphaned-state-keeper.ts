@@ -108,7 +108,7 @@ export class OrphanedStateKeeper {
     const { pastDeletions } = this.#options;
     if (key.isDead) rememberDeletion(this.#options, key, ctx);
     for (const source of [...key.sources]) {
-      const tombstone = tombstoneFor(pastDeletions, key.key, source);
+      const tombstone = tombstoneFor(pastDeletions, key, source);
       if (tombstone) this.rescue(key, source.recordKey, tombstone, ctx);
     }
   }
