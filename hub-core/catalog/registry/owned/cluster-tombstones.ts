@@ -258,7 +258,7 @@ export class ClusterTombstones implements TombstoneHolder {
   }
 }
 
-/** Declarations decide about their own clusters. A record from an older build has no time of registration. */
+/** Declarations decide about their own clusters. A record from before protocol version 7 has no time of registration. */
 function undoes(record: ClusterRecord, { incarnation, deletedAt, removal }: ClusterTombstone, now: Millis): boolean {
   const { declaredIn, registeredAt, namespace } = record;
   if (declaredIn > 0 || record.incarnation > incarnation || (removal?.namespace ?? namespace) !== namespace)

@@ -3,7 +3,7 @@
  * by a timestamp. Pruning ends the writer's generations, and records its own timestamp in the version vector. A state
  * with that timestamp has every remaining tally of those generations, so a tally that it lacks was pruned.
  *
- * Both are encoded as names of actors, which hubs before protocol 16 store and forward unchanged.
+ * Both are encoded as names of actors, so a contribution needs no fields for them.
  */
 import type { CausalContext } from "../clocks/causal-context.ts";
 import type { Actor } from "../clocks/dot.ts";
@@ -21,7 +21,7 @@ export function nameGeneration(actor: Actor, stamp: Stamp): Actor {
   return `${writerOf(actor)}.${stamp.toString(36)}`;
 }
 
-/** Returns null for the tallies of a hub before protocol 16. */
+/** Returns null for a hub's tally outside a map, and for one that was stored before protocol version 16. */
 export function generationOf(actor: Actor): Stamp | null {
   if (actor.startsWith(`${BACKUP}~`)) return 0;
   return actor.startsWith("~") ? Number.parseInt(actor.slice(actor.indexOf(".") + 1), 36) : null;
