@@ -50,6 +50,7 @@ test.each([
 
 test("an invalid object or list is rejected with its position and a hint", () => {
   expect(() => parseValue('{"a":1,}')).toThrow(/is not valid JSON: .*column 8.*--as-text/);
+  expect(() => parseValue("[1,x]")).toThrow("[1,x] is not valid JSON: Unexpected token 'x'. --as-text");
   for (const broken of ['{"a":', "[1,", "[urgent] call"]) expect(() => parseValue(broken)).toThrow("is not valid JSON");
   expect(() => parseValue('{"a":1,"a":2}')).toThrow("there twice in one object");
 });

@@ -1,8 +1,8 @@
 /** Decides whether the value of a key, which was typed or is in a file, is JSON or text. */
 import type { Command } from "commander";
-import { repeatedName } from "../../hub-core/base/input/json-mistake.ts";
+import { jsonMistake, repeatedName } from "../../hub-core/base/input/json-mistake.ts";
 import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
-import { messageOf, usageError } from "../base/errors.ts";
+import { usageError } from "../base/errors.ts";
 import { readText } from "../base/runtime/files.ts";
 import { visibleJson } from "./visible.ts";
 
@@ -55,7 +55,7 @@ function jsonOf(text: string): { readonly value: unknown } | { readonly reason: 
     return repeated === null ? { value } : { reason: repeated };
   } catch (error) {
     if (error instanceof RangeError) return { reason: "it is nested too deep" };
-    return { reason: messageOf(error) };
+    return { reason: jsonMistake(error as SyntaxError) };
   }
 }
 

@@ -18,7 +18,7 @@ test("a pasted address or token is cleaned up", async () => {
 test("an invalid character is reported with its flag or variable", () => {
   expect(() => target("--token", "eyJ.a\u00A0b.c")).toThrow("--token contains the invisible character U+00A0");
   expect(() => target("--token", '"eyJ.a.c"')).toThrow("--token has quotes around its value: remove them");
-  expect(() => target("--token", "Bearer eyJ.a.c")).toThrow("--token contains a space at character 7");
+  expect(() => target("--token", "Bearer eyJ.a.c")).toThrow("--token begins with a part of a header");
   vi.stubEnv("MPREG_TOKEN", "eyJ.a”b.c");
   expect(() => target("--url", "127.0.0.1:8080")).toThrow("MPREG_TOKEN contains the character ” (U+201D)");
 });

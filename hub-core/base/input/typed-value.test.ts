@@ -32,6 +32,11 @@ test("a flag or a variable loses its white space, and is refused in quotes", () 
   }
 });
 
+test.each(["Bearer ", "Authorization: bearer\t"])("a token after %j is refused with the remedy", (prefix) => {
+  const reason = "begins with a part of a header: write only the token, which follows Bearer";
+  expect(typedValue(prefix + TOKEN, "token")).toEqual({ ok: false, reason });
+});
+
 test("characters that are part of a value are kept", () => {
   for (const [kind, value] of [
     ["secret", "correct horse 'battery' $taple"],
@@ -53,7 +58,7 @@ test("an invalid character is reported by name and position", () => {
   for (const [kind, typed, name] of [
     ["token", "eyJhbGci”", "the character ” (U+201D) at character 9"],
     ["token", " eyJ.e3\u200B0.c2ln", "the invisible character U+200B at character 8"],
-    ["token", "Bearer eyJ", "a space at character 7"],
+    ["token", "eyJ.e3 0", "a space at character 7"],
     ["url", "<https://a.example>", "the character < (U+003C) at character 1"],
     ["token", "eyJ…", "the character … (U+2026) at character 4"],
     ["secret", "ab\u00A0cd", "the invisible character U+00A0 at character 3"],

@@ -74,6 +74,8 @@ export function fieldValue(text: string, kind: TypedKind): TypedValue {
   const { value, start } = cleaned(text, kind);
   const found = RULES[kind].impossible.exec(value);
   if (!found) return { ok: true, value };
+  if (kind === "token" && /^(authorization:\s*)?bearer\s/i.test(value))
+    return { ok: false, reason: "begins with a part of a header: write only the token, which follows Bearer" };
   const position = start + [...value.slice(0, found.index)].length + 1;
   return {
     ok: false,
