@@ -38,7 +38,7 @@ export class TestRegion {
   rules: readonly SiteRules[] = [];
   splits: Splits = {};
   missingHubs: string[] | undefined;
-  /** The hub's replica of the global keys. Without it, the feed is that of 0.5.0. */
+  /** The hub's replica of the global keys. Without it, the feed is that of a local hub. */
   log: { id: number; revision: number } | undefined;
   isCurrent = true;
   pace: Pick<FeedAnswer, "wait_ms" | "freshness_ms"> = { wait_ms: 0 };
