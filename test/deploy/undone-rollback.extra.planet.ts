@@ -14,7 +14,7 @@ useFakePlatform();
 
 const EDGE = ["--url", "https://mpreg-center.acme.workers.dev"];
 
-test("a pipeline's deployment does not undo a rollback, even with --yes, and goes on with a corrected file", async () => {
+test("a pipeline's deployment does not undo a rollback, even with --yes, and names what a corrected file removes", async () => {
   const cluster = createServer((_, response) => void response.end("ok"));
   onTestFinished(() => cluster.close().closeAllConnections());
   const endpoint = `http://127.0.0.1:${await listen(cluster, 0)}`;
@@ -25,8 +25,8 @@ test("a pipeline's deployment does not undo a rollback, even with --yes, and goe
   const folder = pathOf("project");
   await mkdir(folder);
   await writeFile(join(folder, FEDERATION_FILE), TOPOLOGY);
-  const declare = (weight: number): Promise<void> => {
-    const clusters = [{ id: "web-london", place: "London", endpoints: [endpoint], weight }];
+  const declare = (weight: number, id = "web-london"): Promise<void> => {
+    const clusters = [{ id, place: "London", endpoints: [endpoint], weight }];
     const file = { sites: [{ hosts: ["www.shop.test"], service: "web" }], services: [{ name: "web", clusters }] };
     return writeFile(join(folder, SITES_FILE), JSON.stringify(file));
   };
@@ -45,7 +45,8 @@ test("a pipeline's deployment does not undo a rollback, even with --yes, and goe
   expect([refused.code, did(refused.calls)], refused.told).toEqual([1, []]);
   expect(refused.told).toContain("has rolled back weight of the cluster web-london, and this file would undo that");
 
-  await declare(1);
+  await declare(1, "web-leeds");
   const { code, told } = await run(...deploy);
-  expect([code, told]).toEqual([0, expect.stringContaining(`applied ${SITES_FILE} as version 3`)]);
+  expect([code, told]).toEqual([0, expect.stringContaining(`applied ${SITES_FILE} as version 4`)]);
+  expect(told).toContain("would lose the cluster web-london");
 });

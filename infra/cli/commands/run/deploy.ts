@@ -86,7 +86,7 @@ import { refuseUnsafeUpload } from "../../unsafe-upload.ts";
 import { homePageFaults } from "../../verify/sites.ts";
 import { visibleLine } from "../../visible.ts";
 import { verifyDeployment, verifySummary } from "../observe/verify.ts";
-import { applyDeclaration, declarationIn, homePageWarnings, undoneByPipeline } from "../sites/apply.ts";
+import { applyDeclaration, declarationIn, guardFile, homePageWarnings, undoneByPipeline } from "../sites/apply.ts";
 import { refuseShortKeys } from "../values.ts";
 import {
   adoptSubdomain,
@@ -297,7 +297,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
       options.verify === true &&
       (claims.some((claim) => claim.isRouted && !claim.isDirect && claim.worker === null && mayBeInUse(claim)) ||
         routing.routed.some(({ hosts }) => hosts.some((host) => site && servesUnrouted(site, host))));
-    if (declaration && edges) return applyFirst(edges[0], declaration, mayStop, options.stateDir);
+    if (declaration && edges) return applyFirst(edges[0], declaration, mayStop, options);
     // Without an admin's token the copies cannot be asked, and a deployment needs none.
     const [edge] = sites ? (edges ?? (await edgesOf(deployable, options).catch(() => []))) : [];
     const namespaces = sites?.declarations.map(({ namespace }) => namespace) ?? [];
@@ -340,7 +340,12 @@ async function awaitAddresses(probes: readonly AddressProbe[], withinMs: number)
 }
 
 /** `confirmHosts` has already asked about the DNS records. */
-async function applyFirst(edge: Target, declaration: Declaration, mayStop: boolean, stateDir: string): Promise<void> {
+async function applyFirst(
+  edge: Target,
+  declaration: Declaration,
+  mayStop: boolean,
+  { stateDir, yes }: DeployOptions,
+): Promise<void> {
   // Every pipeline needs `--yes` to deploy at all, so that flag cannot stand for this decision.
   const undone = await undoneByPipeline(edge, declaration, { stateDir, source: SITES_FILE });
   if (undone.length > 0)
@@ -350,7 +355,8 @@ async function applyFirst(edge: Target, declaration: Declaration, mayStop: boole
         `${SITES_FILE} was not applied. Correct it, or first apply it with npx --no-install mpreg apply --yes.`,
       ].join("\n"),
     );
-  const applied = await applyDeclaration(edge, declaration, { takeOver: true, stateDir });
+  const allow = await guardFile(edge, declaration, { yes });
+  const applied = await applyDeclaration(edge, declaration, { takeOver: true, stateDir, allow });
   const { version, failing, home_pages: faults = [] } = applied;
   progress(`applied ${SITES_FILE} as version ${version}`);
   for (const { cluster_id, reason } of failing) progress(`warning: ${cluster_id} fails its check: ${reason}`);

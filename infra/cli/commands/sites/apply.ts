@@ -37,7 +37,7 @@ import { receiversAt, warnOfMissingReceivers } from "./missing-receivers.ts";
 import { isPipeline, type ReceiptOptions, withReceipts } from "./receipts.ts";
 
 interface ChangeOptions extends TargetOptions {
-  readonly yes?: boolean;
+  readonly yes?: boolean | undefined;
   readonly dryRun?: boolean;
   readonly force?: boolean;
   readonly overwrite?: boolean;
@@ -45,6 +45,8 @@ interface ChangeOptions extends TargetOptions {
   readonly takeOver?: boolean | undefined;
   readonly all?: boolean;
 }
+
+type GuardOptions = Omit<ChangeOptions, keyof TargetOptions>;
 
 interface RollbackOptions extends ChangeOptions {
   readonly namespace?: string;
@@ -99,8 +101,7 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
   }
   const namespace = declaration.namespace ?? DEFAULT_NAMESPACE;
   const exported = `mpreg export --namespace ${namespace}`;
-  const advice = `An apply replaces all that its namespace declares. To keep the rest, merge this file with the output of ${exported}`;
-  const allow = await guardUnlessRefused(target, preview, options, advice);
+  const allow = await guardFile(target, declaration, options, preview);
   if (!options.dryRun && !options.overwrite) {
     const undone = await undoneByPipeline(target, declaration, { ...options, source: file }, preview);
     await guard(undone, options, `Correct the file, or copy the output of ${exported}`);
@@ -125,6 +126,18 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
 function previewOf(target: Target, declaration: Declaration, options: Pick<ChangeOptions, "force" | "allow">): Preview {
   const json = { declaration, dry_run: true, force: options.force, allow: options.allow };
   return once(() => callOk(target, ({ api }) => api.sites.apply.$post({ header: BRIEF, json }), SLOW));
+}
+
+/** Guards what the file would remove. Returns the value of `allow` for the apply. */
+export function guardFile(
+  target: Target,
+  declaration: Declaration,
+  options: GuardOptions,
+  preview: Preview = previewOf(target, declaration, options),
+): Promise<string[] | undefined> {
+  const exported = `mpreg export --namespace ${declaration.namespace ?? DEFAULT_NAMESPACE}`;
+  const advice = `An apply replaces all that its namespace declares. To keep the rest, merge this file with the output of ${exported}`;
+  return guardUnlessRefused(target, preview, options, advice);
 }
 
 /** Names what a pipeline's apply would undo of the latest rollback. Other callers have receipts, which the hubs check. */
@@ -248,7 +261,7 @@ function once(preview: Preview): Preview {
 async function guardUnlessRefused(
   target: Target,
   preview: Preview,
-  options: ChangeOptions,
+  options: GuardOptions,
   advice: string,
 ): Promise<string[] | undefined> {
   const { dryRun, allow } = options;
@@ -260,7 +273,7 @@ async function guardUnlessRefused(
 }
 
 /** The flags without which the edge refuses the change. */
-function missingFlags({ unserved, take_over, revived }: Applied, { force, takeOver }: ChangeOptions): string[] {
+function missingFlags({ unserved, take_over, revived }: Applied, { force, takeOver }: GuardOptions): string[] {
   const unasked = revived.filter(({ allowed }) => !allowed).map(({ cluster_id }) => cluster_id);
   return [
     ...(unserved.length > 0 && !force ? ["--force"] : []),
