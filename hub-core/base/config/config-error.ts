@@ -57,7 +57,8 @@ export function shown(value: unknown, root: z.core.$ZodType, path: Path): string
   if (value === undefined) return "nothing";
   if (isRedacted(root, path)) return REDACTED;
   // A file that is one text may be another file that was given by mistake, such as that of the secrets.
-  if (path.length === 0 && typeof value === "string" && value !== "") return "a text";
+  const isFile = path.length === 0 && schemaAt(root, path) instanceof z.ZodObject;
+  if (isFile && typeof value === "string" && value !== "") return "a text";
   if (Array.isArray(value)) return `a list of ${value.length}`;
   if (value !== null && typeof value === "object") return "a mapping";
   if (typeof value === "number" && !Number.isFinite(value)) return notFinite(value);
