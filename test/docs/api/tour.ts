@@ -164,24 +164,24 @@ async function incidents(api: Recorder): Promise<void> {
 }
 
 async function sites(api: Recorder): Promise<void> {
-  const declared = (secret: string) => ({
+  const declared = (...hosts: string[]) => ({
     declaration: {
       namespace: "default",
-      sites: [{ hosts: ["www.shop.example"], service: "checkout", paths: [] }],
+      sites: [{ hosts: ["www.shop.example", ...hosts], service: "checkout", paths: [] }],
       services: [
-        { ...SERVICE_DEFAULTS, name: "checkout", request_headers: { "x-origin-secret": secret }, clusters: [] },
+        { ...SERVICE_DEFAULTS, name: "checkout", request_headers: { "x-origin-secret": "first" }, clusters: [] },
       ],
       pages: {},
     },
   });
-  const { recipients = [] } = await api.call<Applied>("applySites", {}, { ...declared("first"), dry_run: true });
-  await api.call("applySites", {}, { ...declared("first"), allow: recipients.map(({ cluster_id }) => cluster_id) });
-  await api.call("applySites", {}, declared("second"));
+  const { recipients = [] } = await api.call<Applied>("applySites", {}, { ...declared(), dry_run: true });
+  await api.call("applySites", {}, { ...declared(), allow: recipients.map(({ cluster_id }) => cluster_id) });
+  await api.call("applySites", {}, declared("shop.example"));
   await api.call("rollBackSites", {}, { namespace: "default" });
   for (const read of ["listSites", "exportSites", "listSiteVersions", "listServiceHosts"]) await api.call(read);
   for (const on of [true, false])
-    await api.call("switchSiteMaintenance", {}, { host: declared("").declaration.sites[0]?.hosts[0], on });
-  await notifications(api, declared("first").declaration);
+    await api.call("switchSiteMaintenance", {}, { host: declared().declaration.sites[0]?.hosts[0], on });
+  await notifications(api, declared().declaration);
   await activeClusters(api);
   await canary(api);
   await api.call("getTraffic", { service: "checkout", since: "5m" });
