@@ -28,10 +28,14 @@ test("backup guards an unrelated file, and replaces an earlier backup without a 
   const at = "2026-05-01T10:00:00.000Z";
   const groups = [{ group: "global", revision: 1, taken_at: at, keys: [], leased_keys: 0 }];
   const about = { format: "mpreg-backup", version: 1, federation: "f", federation_groups: ["global"], created_at: at };
-  edge.says = ({ text }) =>
-    text.includes("sections")
-      ? [400, { status: 400, code: "invalid_request" }]
-      : [200, { ...about, groups, checksum: checksumOf(groups) }];
+  const empty = { cursor: null, next_cursor: null, entries: [], left_out: 0, failed_hubs: [] };
+  edge.says = ({ url, text }) => {
+    if (url !== "/admin/backup") return [404, { status: 404, code: "not_found" }];
+    const asked = JSON.parse(text);
+    const taken = asked.groups.length > 0 ? groups : [];
+    const pages = asked.sections.map((name: string) => [name, { ...empty, checksum: checksumOf([null, null, []]) }]);
+    return [200, { ...about, groups: taken, checksum: checksumOf(taken), ...Object.fromEntries(pages) }];
+  };
   await writeFile("key", "1".repeat(64));
   expect((await edge.run("backup", "notes.txt", "--plain")).error).toMatchObject(refusal("notes.txt is not a backup"));
   expect(await readFile("notes.txt", "utf8")).toBe("my notes");

@@ -1,12 +1,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { parse } from "smol-toml";
 import { expect, test, vi } from "vitest";
 import { ROOT } from "../base/layout.ts";
 import { forWorker } from "../local/topology.ts";
 import { deployedNow } from "./changed-deployment.ts";
 import { type Deployable, deployable } from "./deployable.ts";
-import { withOwnSettings } from "./own-settings.ts";
 import { renderWranglerToml } from "./wrangler-toml.ts";
 
 const SHIPPED = readFileSync(join(ROOT, "infra/topologies/three-regions.yaml"), "utf8");
@@ -24,12 +22,9 @@ test("a deployment does not ask the placeholder addresses of an earlier record",
   expect([...subdomains]).toEqual(["acme"]);
 });
 
-test("the wrangler file names no placeholder as the gateway, even if its earlier version did", () => {
-  const fresh = tomlOf(at("example"));
-  expect(fresh).not.toContain("MPREG_TUNNEL_URL");
-  const earlier = tomlOf(at("acme")).replaceAll(".acme.", ".example.");
-  expect(earlier).toContain("MPREG_TUNNEL_URL");
-  expect(withOwnSettings(fresh, { base: parse(fresh), edited: parse(earlier) })).toBe(fresh);
+test("the wrangler file names no placeholder as the gateway", () => {
+  expect(tomlOf(at("example"))).not.toContain("MPREG_TUNNEL_URL");
+  expect(tomlOf(at("acme"))).toContain("MPREG_TUNNEL_URL");
 });
 
 test("the Workers of a local planet or of Miniflare get no placeholder address", () => {

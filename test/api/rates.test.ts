@@ -2,12 +2,13 @@
 import { expect, test } from "vitest";
 import { signed, startEdge } from "./edge-in-process.ts";
 
+const ABSENT_KEY = "/api/state/absent?consistency=eventual";
+
 test("writes beyond a caller's rate are 429 with a time to try again, and are counted", async () => {
   const edge = await startEdge(undefined, undefined, "{ max_writes_per_second: 1 }");
   // The hub's clock advances 500 ms per request, which refills enough for every second request.
   const answers: Response[] = [];
-  for (let i = 0; i < 30; i++)
-    answers.push(await edge.send("/api/clusters/c1/drain", { method: "POST", role: "operator" }));
+  for (let i = 0; i < 30; i++) answers.push(await edge.send(ABSENT_KEY, { method: "DELETE", role: "operator" }));
   const refused = answers.filter(({ status }) => status === 429);
   expect(answers.slice(0, 10).map(({ status }) => status)).toEqual(Array(10).fill(404));
   expect(refused.length).toBeGreaterThan(2);
@@ -15,7 +16,7 @@ test("writes beyond a caller's rate are 429 with a time to try again, and are co
   // Tokens without a subject do not share one limit.
   for (let i = 0; i < 10; i++) {
     const headers = { authorization: `Bearer ${await signed({ roles: ["operator"], jti: "another" })}` };
-    expect((await edge.send("/api/clusters/c1/drain", { method: "POST", headers })).status).toBe(404);
+    expect((await edge.send(ABSENT_KEY, { method: "DELETE", headers })).status).toBe(404);
   }
 
   const [first] = refused;

@@ -148,7 +148,7 @@ test("a token is revoked by its id, and nothing else of it is sent", () => {
     expires_at: "2033-05-18T03:33:20.000Z",
   });
   expect(named(" t1\n", undefined)).toEqual({ token_id: "t1" });
-  expect(named(`Bearer ${jwt({ jti: "t2" })}`, undefined)).toEqual({ token_id: "t2" });
+  expect(() => named(`Bearer ${jwt({ jti: "t2" })}`, undefined)).toThrow("write only the token");
   expect(() => named("eyJ.cut-off.c2ln", undefined)).toThrow("copy the whole token");
   expect(named(undefined, "ada")).toEqual({ subject: "ada" });
   expect(() => named(jwt({ sub: "ada" }), undefined)).toThrow("--subject ada");

@@ -25,7 +25,7 @@ interface Federation {
 async function outcome({ keys = [], warnings = [], audit = [], ...status }: Federation, ...args: string[]) {
   let isChanged = false;
   edge.says = ({ method, url }) => {
-    if (url.startsWith("/api/registry")) return [200, { ...status, clusters: { total: 2 } }];
+    if (url.startsWith("/api/registry")) return [200, { ...status, removed_regions: [], clusters: { total: 2 } }];
     if (url.startsWith("/admin/audit")) {
       const page = url.includes("local-eu") ? audit[Number(/cursor=(\d)/.exec(url)?.[1] ?? 0)] : undefined;
       return [200, { entries: [], next_cursor: null, reach: { gaps: [] }, ...page }];

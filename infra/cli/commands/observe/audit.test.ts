@@ -10,7 +10,7 @@ test("--since that could mean two times is refused before anything is asked", as
     expect(error).toMatchObject({ exitCode: 2, message: expect.stringContaining(`--since ${since}`) });
   }
   expect(edge.asked).toEqual([]);
-  edge.says = () => [200, { entries: [], next_cursor: null }];
+  edge.says = () => [200, { entries: [], next_cursor: null, reach: { gaps: [] } }];
   await edge.run("audit", "--since", "2026-05-01T10:00:00+02:00");
   expect(edge.asked[0]?.url).toContain("since=2026-05-01T08%3A00%3A00.000Z");
 });
