@@ -25,7 +25,8 @@ globalThis.fetch = async (input, init) => {
     const isGood = await jwtVerify(token, new TextEncoder().encode(closedBy)).catch(() => null);
     if (!isGood) return Response.json({ code: "unauthenticated" }, { status: 401 });
   }
-  if (/^\/(peer|api)\/sites/.test(path) && realEdge) return realFetch(realEdge + path, init);
+  if (/^\/(peer\/sites|api\/(sites|clusters))/.test(path) && realEdge)
+    return realFetch(realEdge + path + new URL(String(input)).search, init);
   if (path === "/peer/sites" && feed) {
     const isPeer = await isFeedToken(bearerToken(new Headers(init?.headers).get("authorization")), [feed.key]);
     return isPeer

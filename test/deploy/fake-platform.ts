@@ -25,7 +25,7 @@ export interface PlatformState {
   readonly sites?: DeployedSites | undefined;
   /** The hosts that the regions serve to a site script with this peer key. */
   readonly feed?: { readonly key: string; readonly hosts: readonly string[] };
-  /** An edge of a real federation, which answers all calls about sites. */
+  /** An edge of a real federation, which answers all calls about sites and clusters. */
   readonly realEdge?: string;
   /** The API token may not read the site script. */
   readonly forbidsSites?: boolean;

@@ -14,7 +14,7 @@ useFakePlatform();
 
 const EDGE = ["--url", "https://mpreg-center.acme.workers.dev"];
 
-test("a pipeline's deployment does not undo a rollback, even with --yes, and names what a corrected file removes", async () => {
+test("a pipeline's deployment neither undoes a rollback nor gives a secret away, even with --yes, and names what it removes", async () => {
   const cluster = createServer((_, response) => void response.end("ok"));
   onTestFinished(() => cluster.close().closeAllConnections());
   const endpoint = `http://127.0.0.1:${await listen(cluster, 0)}`;
@@ -25,9 +25,12 @@ test("a pipeline's deployment does not undo a rollback, even with --yes, and nam
   const folder = pathOf("project");
   await mkdir(folder);
   await writeFile(join(folder, FEDERATION_FILE), TOPOLOGY);
-  const declare = (weight: number, id = "web-london"): Promise<void> => {
+  const declare = (weight: number, id = "web-london", more = {}): Promise<void> => {
     const clusters = [{ id, place: "London", endpoints: [endpoint], weight }];
-    const file = { sites: [{ hosts: ["www.shop.test"], service: "web" }], services: [{ name: "web", clusters }] };
+    const file = {
+      sites: [{ hosts: ["www.shop.test"], service: "web" }],
+      services: [{ name: "web", clusters, ...more }],
+    };
     return writeFile(join(folder, SITES_FILE), JSON.stringify(file));
   };
   const platform = { regions: ALL_OLD, realEdge: Object.values(federation.regions)[0] ?? "" };
@@ -49,4 +52,14 @@ test("a pipeline's deployment does not undo a rollback, even with --yes, and nam
   const { code, told } = await run(...deploy);
   expect([code, told]).toEqual([0, expect.stringContaining(`applied ${SITES_FILE} as version 4`)]);
   expect(told).toContain("would lose the cluster web-london");
+
+  const registered = await fetch(`${platform.realEdge}/api/clusters`, {
+    method: "POST",
+    headers: { authorization: `Bearer ${federation.token}`, "content-type": "application/json" },
+    body: JSON.stringify({ cluster_id: "early", endpoints: [{ url: endpoint }], services: [{ name: "web" }] }),
+  });
+  expect(registered.status).toBe(201);
+  await declare(1, "web-leeds", { request_headers: { "x-key": "hush" } });
+  const withheld = await run(...deploy);
+  expect([withheld.code, withheld.told]).toEqual([1, expect.stringContaining("--allow early")]);
 });
