@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { hash32 } from "../base/random.ts";
 import type { HubId } from "../base/types.ts";
 import { DELETION_PREFIX } from "../catalog/registry/records/stored-records.ts";
 import type { EventualOp } from "../protocols/state/index.ts";
@@ -17,7 +18,8 @@ function federation() {
   const configs = new Map(world.hubs.entries().map(([id, { config }]) => [id, config]));
   const restart = (id: HubId): void => {
     const config = configs.get(id) as Hub["config"];
-    world.restart(id, { config: { ...config, state: { ...config.state, maxKeys: MAX_KEYS } } });
+    // Equal seeds would give all hubs the same replica id.
+    world.restart(id, { seed: hash32(id), config: { ...config, state: { ...config.state, maxKeys: MAX_KEYS } } });
   };
   for (const id of configs.keys()) restart(id);
   world.run(15_000);
@@ -90,7 +92,7 @@ test("REG-109: eventual keys stay deleted when a removed hub returns that was no
   hubs.put("r-east", "set", { type: "set", op: "add", values: ["new"] });
   hubs.bringBack();
   hubs.expectValues(["deleted", "used again", "set", "kept"], [undefined, 1, ["new"], 5]);
-  // The fillers cost no row, because they were written after the hub had left.
+  // The fillers cost no row, because the absent hub has never had them.
   const stored = hubs.world.trace.flatMap(({ hub, effects }) => (hub === "g" ? effects : []));
   const rows = storedAfter(stored).records.keys();
   expect(rows.filter((row) => row.startsWith(DELETION_PREFIX)).toArray()).toHaveLength(3);
@@ -139,5 +141,27 @@ test("REG-109: a key stays deleted if the removed hub had taken it over from a f
   hubs.expectValues(
     keys,
     keys.map(() => undefined),
+  );
+});
+
+test("REG-109: a writer whose counter the removed hub had taken over can go on with it, and begin it again", () => {
+  const hubs = federation();
+  const keys = Array.from({ length: 20 }, (_, i) => `key-${i}`);
+  for (const key of keys) hubs.count("l-east-1", key, 5);
+  hubs.kill("l-east-1");
+  hubs.world.run(MINUTE);
+  hubs.kill(AWAY);
+  hubs.restart("l-east-1");
+  hubs.giveUp();
+  hubs.passDays();
+  for (const key of keys) hubs.count("l-east-1", key, 2);
+  hubs.world.run(1_000);
+  for (const key of keys) hubs.remove(key);
+  hubs.releaseTombstones(keys);
+  for (const key of keys) hubs.count("l-east-1", key, 1);
+  hubs.bringBack();
+  hubs.expectValues(
+    keys,
+    keys.map(() => 1),
   );
 });

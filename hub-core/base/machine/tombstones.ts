@@ -43,8 +43,6 @@ export interface Confirmer {
   /** True once this hub has every record that its region's lean hubs had when they were asked about the tombstone. */
   speaksForRegion(fingerprint: number): boolean;
   awaited(): Awaited;
-  /** When the last of the hubs in `awaited().left` was reported to have left, or 0. */
-  lastDeparture(): Millis;
 }
 
 /** Explains to an operator why tombstones take up space, and how to free it. */

@@ -162,7 +162,6 @@ export class Registry {
       ...run,
       absences: this.absences,
       census: () => this.census(),
-      leftAt: (hub) => catalog.directory.leftAt(hub),
       holders: () => [this.#tombstones, options.states.tombstones],
       leanness: (hub) => (!isLean(catalog.hub(hub)) ? "full" : outlines.isAbroad(hub) ? "lean-abroad" : "lean-here"),
       hasLogToReport: (hub) => this.hasLogOf(hub, recordKeys.stateGraves),

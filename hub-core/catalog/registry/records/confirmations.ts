@@ -26,8 +26,6 @@ export interface ConfirmationsOptions {
   readonly absences: Pick<Absences, "lastContact">;
   /** Returns the state of every hub that is known to have existed. */
   census(): ReadonlyMap<HubId, MemberState>;
-  /** Returns when the hub was reported to have left, or 0. */
-  leftAt(hub: HubId): Millis;
   holders(): readonly TombstoneHolder[];
   /** Says whether a hub is lean, and if so, whether it belongs to this hub's region. */
   leanness(hub: HubId): "full" | "lean-here" | "lean-abroad";
@@ -131,10 +129,6 @@ export class Confirmations implements Confirmer {
     const census = [...this.#o.census()];
     const inState = (wanted: MemberState): HubId[] => census.flatMap(([hub, state]) => (state === wanted ? [hub] : []));
     return { failed: inState("failed").sort(), left: inState("left").sort() };
-  }
-
-  lastDeparture(): Millis {
-    return Math.max(0, ...this.awaited().left.map((hub) => this.#o.leftAt(hub)));
   }
 
   nextDeadline(): Millis {

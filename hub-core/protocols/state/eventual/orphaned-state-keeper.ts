@@ -16,7 +16,7 @@ import { KEYS_PER_ROUND, ROUND_MS } from "./limits.ts";
 import type { EventualOptions } from "./options.ts";
 import type { Presence } from "./presence.ts";
 import { findPrunable, RECOVERED_AFTER_MS } from "./pruning.ts";
-import { rememberDeletion, tombstoneFor } from "./revivals.ts";
+import { noteAbsentCopies, rememberDeletion, tombstoneFor } from "./revivals.ts";
 import type { Writer } from "./writer.ts";
 
 /**
@@ -106,6 +106,7 @@ export class OrphanedStateKeeper {
 
   #keepDeleted(key: EventualKey, ctx: Context): void {
     const { pastDeletions } = this.#options;
+    noteAbsentCopies(this.#options, key, ctx);
     if (key.isDead) rememberDeletion(this.#options, key, ctx);
     for (const source of [...key.sources]) {
       const tombstone = tombstoneFor(pastDeletions, key, source);

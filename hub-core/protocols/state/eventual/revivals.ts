@@ -1,39 +1,54 @@
 /** Recognises contributions that stale storage brings back after their key was deleted (FENCE-4, REG-109). */
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { Confirmer, PastDeletions } from "../../../base/machine/tombstones.ts";
+import type { PastDeletions } from "../../../base/machine/tombstones.ts";
+import type { HubId } from "../../../base/types.ts";
+import { isGone } from "../../../base/wire/catalog.ts";
 import { MAX_CONTRIBUTION_BYTES } from "../../../base/wire/state-records.ts";
-import { hubOf } from "../clocks/dot.ts";
-import { millisOf } from "../clocks/hybrid-logical-clock.ts";
+import { actorOf, hubOf } from "../clocks/dot.ts";
 import { BACKUP } from "../types/generations.ts";
-import { EMPTY, isDead, type KeyState, stateOf, type Tally } from "../types/key-state.ts";
+import { EMPTY, isDead, type KeyState, stateOf, type Tally, tallyKey } from "../types/key-state.ts";
 import { fromContribution, sizeOf, toContribution } from "./contribution.ts";
-import type { EventualKey, Source } from "./eventual-key.ts";
+import { type EventualKey, isOnBehalf, type Source } from "./eventual-key.ts";
 import type { EventualOptions } from "./options.ts";
 
-export function rememberDeletion(
-  { pastDeletions: past, confirmer }: Pick<EventualOptions, "pastDeletions" | "confirmer">,
-  { key, state }: EventualKey,
-  ctx: Context,
-): void {
-  const stale = mayBeAtLeftHub(state, confirmer) ? "left-hub" : "disk-copy";
-  if (!past.guardsAgainst(stale)) return;
-  const before = past.of(key);
-  const { context } = before ? fromContribution(before) : EMPTY;
-  const deletion = [context.join(state.context), state.context]
-    .map((seen) => toContribution(stateOf(seen, [])))
+type Options = Pick<EventualOptions, "self" | "replica" | "catalog" | "confirmer" | "pastDeletions">;
+
+/** A deletion keeps this hub's total of a counter, so that `continuingCounter` can go on from there. */
+export function rememberDeletion(options: Options, { key, state }: EventualKey, ctx: Context): void {
+  const { pastDeletions: past, confirmer } = options;
+  // Each contribution advances its writer's entry, so the vector names every hub that has written the key.
+  const { left } = confirmer.awaited();
+  const stale = state.context.vector().some(([actor]) => left.includes(hubOf(actor))) ? "left-hub" : "disk-copy";
+  const stored = past.of(key);
+  if (!stored && !past.guardsAgainst(stale)) return;
+  const before = stored ? fromContribution(stored) : EMPTY;
+  const total = ownTotal(options, state) ?? ownTotal(options, before);
+  const deletion = [before.context.join(state.context), state.context]
+    .map((seen) => toContribution(stateOf(seen, [], total ? [total] : [])))
     .find((each) => (sizeOf(each) ?? Number.POSITIVE_INFINITY) <= MAX_CONTRIBUTION_BYTES);
   if (deletion) past.store(key, deletion, stale, ctx);
 }
 
 /**
- * A hub stores its own writes, and also the contributions that it has restored or taken over, which name other writers.
- * Those are older than its departure. The vector has the latest write of each writer.
+ * The contributions that a hub has restored or taken over name other writers, so a deletion does not show that it concerns
+ * that hub. An empty deletion therefore marks such a key while the absent hub's records are still known.
  */
-function mayBeAtLeftHub({ context }: KeyState, confirmer: Confirmer): boolean {
-  const { left } = confirmer.awaited();
-  if (left.length === 0) return false;
-  const departedAt = confirmer.lastDeparture();
-  return context.vector().some(([actor, stamp]) => left.includes(hubOf(actor)) || millisOf(stamp) <= departedAt);
+export function noteAbsentCopies({ catalog, pastDeletions: past }: Options, key: EventualKey, ctx: Context): void {
+  const isAbsent = (hub: HubId): boolean => isGone(catalog.hub(hub)?.state ?? "alive");
+  if ([...key.sources].some((source) => isOnBehalf(source) && isAbsent(source.origin)))
+    past.store(key.key, past.of(key.key) ?? toContribution(EMPTY), "left-hub", ctx);
+}
+
+/** Totals merge by maximum, so a counter that began again at 0 would lose its counts to a stale copy of the old total. */
+export function continuingCounter(options: Options, key: string, state: KeyState): KeyState {
+  const stored = ownTotal(options, state) ? null : options.pastDeletions.of(key);
+  const total = stored && ownTotal(options, fromContribution(stored));
+  return total ? { ...state, tallies: new Map(state.tallies).set(tallyKey(total), total) } : state;
+}
+
+/** Counters in maps need none, because they begin a new generation. */
+function ownTotal({ self, replica }: Options, { tallies }: KeyState): Tally | undefined {
+  return tallies.get(tallyKey({ field: "", actor: actorOf(self, replica) }));
 }
 
 /** Returns the tombstone of a contribution all of whose writes were deleted, and otherwise null. */

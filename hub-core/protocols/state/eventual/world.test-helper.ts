@@ -201,7 +201,6 @@ export class StateWorld {
         new Map(
           [...this.nodes.values()].map((each) => [each.id, each.standing === "unknown" ? "failed" : each.standing]),
         ),
-      leftAt: () => 0,
       holders: () => [state.tombstones],
       leanness: () => "full",
       hasLogToReport: () => true,
