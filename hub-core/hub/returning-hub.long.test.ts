@@ -165,3 +165,27 @@ test("REG-109: a writer whose counter the removed hub had taken over can go on w
     keys.map(() => 1),
   );
 });
+
+test("REG-109: if the removed hub went on writing a deleted key, only those writes survive", () => {
+  const hubs = federation();
+  hubs.count(AWAY, "counter", 5);
+  hubs.put(AWAY, "set", { type: "set", op: "add", values: ["old"] });
+  hubs.world.run(1_000);
+  hubs.world.island = new Set([AWAY]);
+  hubs.count(AWAY, "counter", 1);
+  hubs.put(AWAY, "set", { type: "set", op: "add", values: ["new"] });
+  hubs.kill(AWAY);
+  hubs.world.island = new Set();
+  hubs.giveUp();
+  for (const key of ["counter", "set"]) hubs.remove(key);
+  hubs.passDays();
+  hubs.releaseTombstones(["counter", "set"]);
+  hubs.bringBack();
+  hubs.expectValues(["counter", "set"], [1, ["new"]]);
+
+  hubs.remove("counter");
+  hubs.releaseTombstones(["counter"]);
+  hubs.count(AWAY, "counter", 2);
+  hubs.world.run(MINUTE);
+  hubs.expectValues(["counter"], [2]);
+});

@@ -159,7 +159,7 @@ export class EventualState {
     if (this.#skew.admits(origin, stamp, now)) this.#clock.observe(stamp);
     const key = this.#table.at(name);
     const { regressed } = key.receive(source);
-    const tombstone = tombstoneFor(this.#options.pastDeletions, key, source);
+    const tombstone = tombstoneFor(this.#options, key, source);
     if (tombstone) key.merge(tombstone, now);
     this.#conflicts.review(name, key.state, contribution.entries, now);
     const isOwnCopy = isOnBehalf(source) && origin === this.#options.self;

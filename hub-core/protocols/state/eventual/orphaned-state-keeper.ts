@@ -105,11 +105,10 @@ export class OrphanedStateKeeper {
   }
 
   #keepDeleted(key: EventualKey, ctx: Context): void {
-    const { pastDeletions } = this.#options;
     noteAbsentCopies(this.#options, key, ctx);
     if (key.isDead) rememberDeletion(this.#options, key, ctx);
     for (const source of [...key.sources]) {
-      const tombstone = tombstoneFor(pastDeletions, key, source);
+      const tombstone = tombstoneFor(this.#options, key, source);
       if (tombstone) this.rescue(key, source.recordKey, tombstone, ctx);
     }
   }

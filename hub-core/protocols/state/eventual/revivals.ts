@@ -1,19 +1,22 @@
 /** Recognises contributions that stale storage brings back after their key was deleted (FENCE-4, REG-109). */
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { PastDeletions } from "../../../base/machine/tombstones.ts";
 import type { HubId } from "../../../base/types.ts";
 import { isGone } from "../../../base/wire/catalog.ts";
 import { MAX_CONTRIBUTION_BYTES } from "../../../base/wire/state-records.ts";
+import { CausalContext } from "../clocks/causal-context.ts";
 import { actorOf, hubOf } from "../clocks/dot.ts";
 import { BACKUP } from "../types/generations.ts";
-import { EMPTY, isDead, type KeyState, stateOf, type Tally, tallyKey } from "../types/key-state.ts";
+import { covers, EMPTY, isDead, type KeyState, stateOf, type Tally, tallyKey } from "../types/key-state.ts";
 import { fromContribution, sizeOf, toContribution } from "./contribution.ts";
 import { type EventualKey, isOnBehalf, type Source } from "./eventual-key.ts";
 import type { EventualOptions } from "./options.ts";
 
 type Options = Pick<EventualOptions, "self" | "replica" | "catalog" | "confirmer" | "pastDeletions">;
 
-/** A deletion keeps this hub's total of a counter, so that `continuingCounter` can go on from there. */
+/**
+ * A deletion keeps the counters' totals of the hubs that have left, because those hubs may have counted on. It also keeps
+ * this hub's total, for `continuingCounter`.
+ */
 export function rememberDeletion(options: Options, { key, state }: EventualKey, ctx: Context): void {
   const { pastDeletions: past, confirmer } = options;
   // Each contribution advances its writer's entry, so the vector names every hub that has written the key.
@@ -22,9 +25,11 @@ export function rememberDeletion(options: Options, { key, state }: EventualKey, 
   const stored = past.of(key);
   if (!stored && !past.guardsAgainst(stale)) return;
   const before = stored ? fromContribution(stored) : EMPTY;
-  const total = ownTotal(options, state) ?? ownTotal(options, before);
-  const deletion = [before.context.join(state.context), state.context]
-    .map((seen) => toContribution(stateOf(seen, [], total ? [total] : [])))
+  const totals = [...new Map([...before.tallies, ...state.tallies])]
+    .filter(([name, { actor }]) => name === ownTotalKey(options) || left.includes(hubOf(actor)))
+    .map(([, total]) => total);
+  const deletion = [stateOf(before.context.join(state.context), [], totals), stateOf(state.context, [])]
+    .map(toContribution)
     .find((each) => (sizeOf(each) ?? Number.POSITIVE_INFINITY) <= MAX_CONTRIBUTION_BYTES);
   if (deletion) past.store(key, deletion, stale, ctx);
 }
@@ -41,23 +46,25 @@ export function noteAbsentCopies({ catalog, pastDeletions: past }: Options, key:
 
 /** Totals merge by maximum, so a counter that began again at 0 would lose its counts to a stale copy of the old total. */
 export function continuingCounter(options: Options, key: string, state: KeyState): KeyState {
-  const stored = ownTotal(options, state) ? null : options.pastDeletions.of(key);
-  const total = stored && ownTotal(options, fromContribution(stored));
-  return total ? { ...state, tallies: new Map(state.tallies).set(tallyKey(total), total) } : state;
+  const name = ownTotalKey(options);
+  const stored = state.tallies.has(name) ? null : options.pastDeletions.of(key);
+  const total = stored && fromContribution(stored).tallies.get(name);
+  return total ? { ...state, tallies: new Map(state.tallies).set(name, total) } : state;
 }
 
-/** Counters in maps need none, because they begin a new generation. */
-function ownTotal({ self, replica }: Options, { tallies }: KeyState): Tally | undefined {
-  return tallies.get(tallyKey({ field: "", actor: actorOf(self, replica) }));
+/** Counters in maps are not continued, because they begin a new generation. */
+function ownTotalKey({ self, replica }: Options): string {
+  return tallyKey({ field: "", actor: actorOf(self, replica) });
 }
 
-/** Returns the tombstone of a contribution all of whose writes were deleted, and otherwise null. */
-export function tombstoneFor(past: PastDeletions, key: EventualKey, { contribution }: Source): KeyState | null {
-  const deletion = past.of(key.key);
+/** Returns the tombstone of the contribution's writes that were deleted, or null if it has none. */
+export function tombstoneFor(options: Options, key: EventualKey, { contribution }: Source): KeyState | null {
+  const deletion = options.pastDeletions.of(key.key);
   if (!deletion) return null;
   const deleted = fromContribution(deletion).context;
   const state = fromContribution(contribution);
-  if (isDead(state) || !deleted.covers(state.context)) return null;
+  if (isDead(state)) return null;
+  if (!deleted.covers(state.context)) return deletedPart(options, state, fromContribution(deletion));
   // Another restore of the same backup uses the same tallies, so removing the old ones would remove the new ones too.
   const isRestoredAgain = ({ actor }: Tally): boolean =>
     hubOf(actor) === BACKUP && key.state.context.seenUpTo(actor) > deleted.seenUpTo(actor);
@@ -65,4 +72,14 @@ export function tombstoneFor(past: PastDeletions, key: EventualKey, { contributi
     .filter((each) => !isRestoredAgain(each))
     .map((each) => ({ ...each, addedGone: each.added, takenGone: each.taken }));
   return stateOf(state.context, [], gone);
+}
+
+/** The writer has gone on without having seen the deletion. Its later writes stay. */
+function deletedPart(options: Options, state: KeyState, deletion: KeyState): KeyState | null {
+  const dots = [...state.entries.values()].map(({ dot }) => dot).filter((dot) => deletion.context.has(dot));
+  const totals = [...deletion.tallies]
+    .filter(([name]) => name !== ownTotalKey(options) && state.tallies.has(name))
+    .map(([, total]) => total);
+  const tombstone = stateOf(new CausalContext([], dots), [], totals);
+  return covers(state, tombstone) ? null : tombstone;
 }
