@@ -1,4 +1,4 @@
-/** A node of the previous release runs beside one of this build. The simulator's old hubs only use the old encoding. */
+/** A node of the previous release runs beside one of this build. */
 import { spawnSync } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ const HUBS = ["old", "new"] as const;
 type Hub = (typeof HUBS)[number];
 const HOUR_MS = 3_600_000;
 /** Packages of the previous release that its nodes do not load. */
-const ONLY_FOR_ITS_TESTS = ["undici-7"];
+const NOT_LOADED = ["node", "undici-7"];
 
 function listPackages(root: string): string[] {
   const { dependencies, devDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
@@ -32,7 +32,7 @@ test("decisions and keys pass between the previous release and this build, and o
     rmSync(released, { recursive: true, maxRetries: 5 });
   });
   // A package that is merely left over in node_modules would be missing on a new machine.
-  const needed = listPackages(released).filter((name) => !ONLY_FOR_ITS_TESTS.includes(name));
+  const needed = listPackages(released).filter((name) => !NOT_LOADED.includes(name));
   expect(listPackages(join(import.meta.dirname, "../.."))).toEqual(expect.arrayContaining(needed));
 
   const ports = { old: await freePort(), new: await freePort() };
