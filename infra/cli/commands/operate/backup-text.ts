@@ -77,7 +77,9 @@ export function replacedLines(plans: readonly Restored[]): string[] {
     const names = parts.flatMap(({ lost }) => lost?.names ?? []);
     return count === 0
       ? []
-      : [`${counted(count, singular, plural)} would be overwritten or deleted${names.length > 0 ? `: ${someOf(names, count)}` : ""}`];
+      : [
+          `${counted(count, singular, plural)} would be overwritten or deleted${names.length > 0 ? `: ${someOf(names, count)}` : ""}`,
+        ];
   };
   return [
     ...groups.flatMap((one) => [

@@ -15,9 +15,7 @@ export const registeredSchema = z
     hub_id: z.string(),
     catalog_version: z.int(),
     ttl_ms: z.number().nullable(),
-    registration: z
-      .int()
-      .openapi({ description: "Identifies this registration in the If-Match of a removal" }),
+    registration: z.int().openapi({ description: "Identifies this registration in the If-Match of a removal" }),
     has_standby: hasStandby,
     spread_ms: spreadMs,
   })
@@ -113,7 +111,10 @@ export const clusterSchema = z
     warnings: z.array(z.string()).optional().openapi({
       description: "After a change of the windows, what it has replaced and which clients would get no cluster",
     }),
-    deregister_after_ms: z.int().nullable().openapi({ description: "Null if the hub's setting applies. 0 means never" }),
+    deregister_after_ms: z
+      .int()
+      .nullable()
+      .openapi({ description: "Null if the hub's setting applies. 0 means never" }),
     services: z.array(
       z.looseObject({
         name: z.string(),
