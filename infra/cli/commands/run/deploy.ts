@@ -355,9 +355,12 @@ async function applyFirst(
         `${SITES_FILE} was not applied. Correct it, or first apply it with npx --no-install mpreg apply --yes.`,
       ].join("\n"),
     );
-  const accepted = await guardFile(edge, declaration, { yes });
-  // `--yes` also vouches for no registered cluster. Without `allow`, the hubs refuse to give one a new secret.
-  const allow = yes ? undefined : accepted;
+  const allow = await guardFile(edge, declaration, { yes });
+  // For the same reason, `--yes` vouches for no registered cluster that would get a new secret.
+  if (yes && allow?.length)
+    throw new SitesNotReady(
+      `${SITES_FILE} was not applied. If you trust these clusters, first apply it with npx --no-install mpreg apply --allow ${allow.join(",")}`,
+    );
   const applied = await applyDeclaration(edge, declaration, { takeOver: true, stateDir, allow });
   const { version, failing, home_pages: faults = [] } = applied;
   progress(`applied ${SITES_FILE} as version ${version}`);
