@@ -166,7 +166,7 @@ test("REG-109: a writer whose counter the removed hub had taken over can go on w
   );
 });
 
-test("REG-109: if the removed hub went on writing a deleted key, only those writes survive", () => {
+test("REG-109: if the removed hub went on writing a deleted key, those writes survive, and a counter keeps its total", () => {
   const hubs = federation();
   hubs.count(AWAY, "counter", 5);
   hubs.put(AWAY, "set", { type: "set", op: "add", values: ["old"] });
@@ -181,7 +181,7 @@ test("REG-109: if the removed hub went on writing a deleted key, only those writ
   hubs.passDays();
   hubs.releaseTombstones(["counter", "set"]);
   hubs.bringBack();
-  hubs.expectValues(["counter", "set"], [1, ["new"]]);
+  hubs.expectValues(["counter", "set"], [6, ["new"]]);
 
   hubs.remove("counter");
   hubs.releaseTombstones(["counter"]);
@@ -189,3 +189,49 @@ test("REG-109: if the removed hub went on writing a deleted key, only those writ
   hubs.world.run(MINUTE);
   hubs.expectValues(["counter"], [2]);
 });
+
+test("REG-109: a counter that has begun again keeps its counts when a second removed hub returns", () => {
+  const hubs = federation();
+  hubs.count(AWAY, "counter", 5);
+  hubs.kill(AWAY);
+  hubs.giveUp();
+  hubs.remove("counter");
+  hubs.passDays();
+  hubs.releaseTombstones(["counter"]);
+  hubs.kill("l-east-2");
+  hubs.world.ask("g", "second removal", { kind: "hub-remove", hubId: "l-east-2" });
+  hubs.bringBack();
+  hubs.releaseTombstones(["counter"]);
+  hubs.count(AWAY, "counter", 2);
+  hubs.world.run(MINUTE);
+  hubs.restart("l-east-2");
+  hubs.world.run(MINUTE);
+  hubs.expectValues(["counter"], [2]);
+});
+
+test.each([0, 2_500, 5_000, 7_500])(
+  "REG-109: a hub that shuts down %i ms after deletions loses no count when it uses the keys again",
+  (afterMs) => {
+    const { world, count, remove, restart, expectValues } = federation();
+    const keys = Array.from({ length: 45 }, (_, i) => `key-${i}`);
+    for (const key of keys) count(AWAY, key, 5);
+    world.run(2_000);
+    for (const key of keys) {
+      remove(key);
+      world.run(1_000);
+    }
+    world.run(afterMs);
+    world.ask(AWAY, "shutdown", { kind: "shutdown" });
+    world.run(3_000);
+    world.kill(AWAY);
+    world.run(MINUTE);
+    restart(AWAY);
+    world.run(5 * MINUTE);
+    for (const key of keys) count(AWAY, key, 2);
+    world.run(MINUTE);
+    expectValues(
+      keys,
+      keys.map(() => 2),
+    );
+  },
+);

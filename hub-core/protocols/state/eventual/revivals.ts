@@ -6,17 +6,14 @@ import { MAX_CONTRIBUTION_BYTES } from "../../../base/wire/state-records.ts";
 import { CausalContext } from "../clocks/causal-context.ts";
 import { actorOf, hubOf } from "../clocks/dot.ts";
 import { BACKUP } from "../types/generations.ts";
-import { covers, EMPTY, isDead, type KeyState, stateOf, type Tally, tallyKey } from "../types/key-state.ts";
+import { EMPTY, isDead, type KeyState, stateOf, type Tally, tallyKey } from "../types/key-state.ts";
 import { fromContribution, sizeOf, toContribution } from "./contribution.ts";
 import { type EventualKey, isOnBehalf, type Source } from "./eventual-key.ts";
 import type { EventualOptions } from "./options.ts";
 
 type Options = Pick<EventualOptions, "self" | "replica" | "catalog" | "confirmer" | "pastDeletions">;
 
-/**
- * A deletion keeps the counters' totals of the hubs that have left, because those hubs may have counted on. It also keeps
- * this hub's total, for `continuingCounter`.
- */
+/** A deletion keeps this hub's total of a counter, so that `continuingCounter` can go on from there. */
 export function rememberDeletion(options: Options, { key, state }: EventualKey, ctx: Context): void {
   const { pastDeletions: past, confirmer } = options;
   // Each contribution advances its writer's entry, so the vector names every hub that has written the key.
@@ -25,9 +22,8 @@ export function rememberDeletion(options: Options, { key, state }: EventualKey, 
   const stored = past.of(key);
   if (!stored && !past.guardsAgainst(stale)) return;
   const before = stored ? fromContribution(stored) : EMPTY;
-  const totals = [...new Map([...before.tallies, ...state.tallies])]
-    .filter(([name, { actor }]) => name === ownTotalKey(options) || left.includes(hubOf(actor)))
-    .map(([, total]) => total);
+  const total = state.tallies.get(ownTotalKey(options)) ?? before.tallies.get(ownTotalKey(options));
+  const totals = total ? [total] : [];
   const deletion = [stateOf(before.context.join(state.context), [], totals), stateOf(state.context, [])]
     .map(toContribution)
     .find((each) => (sizeOf(each) ?? Number.POSITIVE_INFINITY) <= MAX_CONTRIBUTION_BYTES);
@@ -64,7 +60,7 @@ export function tombstoneFor(options: Options, key: EventualKey, { contribution 
   const deleted = fromContribution(deletion).context;
   const state = fromContribution(contribution);
   if (isDead(state)) return null;
-  if (!deleted.covers(state.context)) return deletedPart(options, state, fromContribution(deletion));
+  if (!deleted.covers(state.context)) return deletedValues(state, deleted);
   // Another restore of the same backup uses the same tallies, so removing the old ones would remove the new ones too.
   const isRestoredAgain = ({ actor }: Tally): boolean =>
     hubOf(actor) === BACKUP && key.state.context.seenUpTo(actor) > deleted.seenUpTo(actor);
@@ -74,12 +70,11 @@ export function tombstoneFor(options: Options, key: EventualKey, { contribution 
   return stateOf(state.context, [], gone);
 }
 
-/** The writer has gone on without having seen the deletion. Its later writes stay. */
-function deletedPart(options: Options, state: KeyState, deletion: KeyState): KeyState | null {
-  const dots = [...state.entries.values()].map(({ dot }) => dot).filter((dot) => deletion.context.has(dot));
-  const totals = [...deletion.tallies]
-    .filter(([name]) => name !== ownTotalKey(options) && state.tallies.has(name))
-    .map(([, total]) => total);
-  const tombstone = stateOf(new CausalContext([], dots), [], totals);
-  return covers(state, tombstone) ? null : tombstone;
+/**
+ * The writer has gone on without having seen the deletion, so its later writes stay. Its counters stay whole, because a
+ * total does not show whether it was continued or has begun again at 0. Cancelling a new one would lose counts.
+ */
+function deletedValues({ entries }: KeyState, deleted: CausalContext): KeyState | null {
+  const dots = [...entries.values()].map(({ dot }) => dot).filter((dot) => deleted.has(dot));
+  return dots.length > 0 ? stateOf(new CausalContext([], dots), []) : null;
 }
