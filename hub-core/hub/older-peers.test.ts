@@ -31,7 +31,7 @@ test("LINK-3: a hub from before 0.6.0 gets no link, and the log and the health s
   expect(global.links.connected("r-west")).toBe(true);
 });
 
-test("LINK-3: an edge from before 0.6.0 gets no catalog, and is told what to do", () => {
+test("LINK-3: an edge from before 0.6.0 gets a refusal with advice instead of the catalog", () => {
   const world = new HubWorld(TWO_REGIONS);
   const mirror = { standing: null, protocolVersion: 16 };
   world.ask("g", "mirror", { kind: "mirror", ...mirror });

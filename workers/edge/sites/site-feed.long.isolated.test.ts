@@ -183,7 +183,7 @@ test("only peers get leases, and the rules name a single_active service", async 
   expect(current.rules?.[0]?.services[0]?.name).toBe("web");
 });
 
-test("LINK-3: a site Worker from before 0.6.0 is told to update through that release", async () => {
+test("LINK-3: a site Worker from before 0.6.0 gets the advice to update through 0.6.0", async () => {
   const response = await feed({ protocol_version: 16 });
   const problem = { status: 409, code: "client_too_old", detail: expect.stringContaining("Update through 0.6.0") };
   expect(await response.json()).toMatchObject(problem);
