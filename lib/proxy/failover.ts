@@ -58,6 +58,8 @@ export interface Choice extends Ranking, Circumstances {
   readonly isLastResort?: boolean;
   /** The namespace whose own retry budget pays. */
   readonly budgetOf?: string | undefined;
+  /** Asked before a retry that the budget pays for. A quiet isolate's own budget is always full. */
+  mayRetry?(): boolean;
   /** True if the first endpoint gets a read only as a test, so that the next one repeats it after any error. */
   readonly beginsWithTrial?: boolean;
   /** Without it, `watchSilence` times the hedge of a read, and the first response wins. */
@@ -236,7 +238,8 @@ export async function firstAnswer<A extends Answer>(
         isExhausted: isExhausted(),
         isDown: outliers.isDown(attempt.key),
       });
-      const mayAsk = (next === "free" || (next === "paid" && budget.take(now()))) && (await candidates.more());
+      const isPaid = next === "paid" && choice.mayRetry?.() !== false && budget.take(now());
+      const mayAsk = (next === "free" || isPaid) && (await candidates.more());
       const cause = (attempt.error as { cause?: Restarting } | undefined)?.cause;
       if (cause?.isBack) restart ??= { target: attempt.target, cause };
       if (restart && !restart.hasWaited && !mayAsk && unsent === asked.length && !isSpent(payload)) {

@@ -3,7 +3,7 @@
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { rankIn } from "../../hub-core/catalog/routing/index.ts";
-import { SUSPICION_MS } from "../../hub-core/services/traffic/samples.ts";
+import { SUSPICION_MS } from "../../hub-core/services/traffic/findings.ts";
 import type { Target } from "../proxy/candidates.ts";
 import { DECISIONS, decide, isSafe } from "../proxy/decisions.ts";
 import { isOfCloudflare } from "../proxy/ending.ts";

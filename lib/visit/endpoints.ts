@@ -5,13 +5,8 @@ import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
 import { isTunnel } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
-import {
-  type Caution,
-  type EndpointName,
-  type Findings,
-  isWrite,
-  SUSPICION_MS,
-} from "../../hub-core/services/traffic/samples.ts";
+import { type Caution, type Findings, SUSPICION_MS } from "../../hub-core/services/traffic/findings.ts";
+import { type EndpointName, isWrite } from "../../hub-core/services/traffic/samples.ts";
 import { type Target, type Weighted, withSiblings } from "../proxy/candidates.ts";
 import { endpointOf, mayFetch, type Reach } from "../proxy/endpoint.ts";
 import { isSameEndpoint } from "../proxy/outliers.ts";

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { hash32 } from "../../hub-core/base/random.ts";
 import { clusterRecord } from "../../hub-core/catalog/registry/records/records.test-helper.ts";
-import type { Caution } from "../../hub-core/services/traffic/samples.ts";
+import type { Caution } from "../../hub-core/services/traffic/findings.ts";
 import { HeaderCopy } from "../http/request-head.ts";
 import type { Target } from "../proxy/candidates.ts";
 import { keyOf, Outliers } from "../proxy/outliers.ts";

@@ -28,7 +28,7 @@ import { clustersServing } from "../../hub-core/catalog/view/service-health.ts";
 import type { ServiceRules } from "../../hub-core/services/declaration/declaration.ts";
 import { HostTable } from "../../hub-core/services/declaration/hosts.ts";
 import type { SiteRules } from "../../hub-core/services/store/feed.ts";
-import { ejectionsIn } from "../../hub-core/services/traffic/samples.ts";
+import { ejectionsIn } from "../../hub-core/services/traffic/findings.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
 import { Outliers } from "../../lib/proxy/outliers.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { RETURN_MS } from "../traffic/samples.ts";
+import { RETURN_MS } from "../traffic/findings.ts";
 
 /**
  * An endpoint that was slow or has relapsed may be overloaded, or may stop again. It gets back only a part of its former

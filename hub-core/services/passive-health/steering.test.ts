@@ -2,7 +2,8 @@ import { expect, test } from "vitest";
 import { hash32 } from "../../base/random.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../catalog/routing/testing/memory-catalog.ts";
 import { TrafficOutbox } from "../traffic/batches.ts";
-import { MAX_SAMPLES, type Sample, SUSPICION_MS } from "../traffic/samples.ts";
+import { SUSPICION_MS } from "../traffic/findings.ts";
+import { MAX_SAMPLES, type Sample } from "../traffic/samples.ts";
 import { Judge } from "./judge.test-helper.ts";
 import { MAX_VERDICTS } from "./records.ts";
 

@@ -5,7 +5,8 @@
 
 import { BoundedMap } from "../../base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { type Caution, type EndpointName, LATE_MS, type Sample } from "../traffic/samples.ts";
+import type { Caution } from "../traffic/findings.ts";
+import { type EndpointName, LATE_MS, type Sample } from "../traffic/samples.ts";
 import type { Judged } from "./history.ts";
 import { Overload } from "./overload.ts";
 import { returnedAfter, rounded, Share, trialsAfter } from "./share.ts";

@@ -1,7 +1,8 @@
 /** Sums up how long the requests of each service usually take, so that edges take no slow page for a fault (PASSIVE-12). */
 
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { LATE_MS, type UsualTimes } from "../traffic/samples.ts";
+import type { UsualTimes } from "../traffic/findings.ts";
+import { LATE_MS } from "../traffic/samples.ts";
 import { WINDOW_MS } from "./history.ts";
 import { byNamespace, serviceOf, type Watched } from "./watched.ts";
 

@@ -2,7 +2,8 @@
 
 import { inTurns } from "../../base/in-turns.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { type Caution, type EndpointName, isWrite } from "../traffic/samples.ts";
+import type { Caution } from "../traffic/findings.ts";
+import { type EndpointName, isWrite } from "../traffic/samples.ts";
 import type { History, Judged } from "./history.ts";
 
 export interface Watched {

@@ -2,8 +2,8 @@
 import { hash32, Random } from "../../../hub-core/base/random.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { Judge } from "../../../hub-core/services/passive-health/judge.test-helper.ts";
+import type { Caution } from "../../../hub-core/services/traffic/findings.ts";
 import {
-  type Caution,
   FIRST_WRITE_KIND,
   LATE_MS,
   type Sample,

@@ -8,7 +8,7 @@ import {
   TrafficOutbox,
 } from "../../../hub-core/services/traffic/batches.ts";
 import { countryOf } from "../../../hub-core/services/traffic/figures.ts";
-import { ejectionsIn, type Findings } from "../../../hub-core/services/traffic/samples.ts";
+import { ejectionsIn, type Findings } from "../../../hub-core/services/traffic/findings.ts";
 import { peerKeysOf } from "../../../lib/env.ts";
 import type { IsolateClock } from "../../../lib/isolate-clock.ts";
 import { LeaseKeeper } from "../../../lib/single-active/lease-keeper.ts";
