@@ -31,6 +31,7 @@ export const SITE_BOUNDS = [
   "usages",
   "verdicts",
   "visited_services",
+  "visitor_filters",
   "watched_endpoints",
   "weak_spots",
 ] as const;

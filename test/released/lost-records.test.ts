@@ -38,6 +38,7 @@ const FATES: Readonly<Record<Name, "void" | "kept">> = {
   hub: "kept",
   withdrawn: "kept",
   standings: "kept",
+  filters: "kept",
 };
 
 const KEYS: Partial<Record<Name, string>> = {

@@ -379,6 +379,14 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
     sample: { visits: [{ namespace: "a", service: "b", at: 1, isOfCallers: true }] },
     bytes: { 1: "09", 2: "0900", 17: "2d01016101620101" },
   },
+  filters: {
+    sample: {
+      filters: [
+        { namespace: "a", service: "b", filter: [{ name: "c", values: ["d"] }], visitors: [1], at: 2, failedAt: 3 },
+      ],
+    },
+    bytes: { 1: "09", 2: "0900", 18: "2e010161016201016301016401010203" },
+  },
   standings: {
     sample: { standings: [{ key: 1, revision: 2, spare: 3, isOverloadable: true }] },
     bytes: { 1: "09", 2: "0900", 10: "190101020301" },

@@ -32,12 +32,17 @@ export function withLastResorts(admitted: Uint8Array, table: CandidateTable, ask
     if (active !== undefined) return isOpen && record.clusterId === active && !isInAbsoluteWindow(record, now);
     // The window counts instead of the state, because no hub may be there to report its start or its end.
     if (record.draining || record.state === "draining" || isWindowOpen(record, now)) return false;
-    if (hasOptedOut(candidate) && (record.state === "critical" || !offered.healthy)) return false;
-    if (isOpen) return offered.capacity !== 0;
-    if (side && causeOf(side.arms, offered) === "stopped") return false;
-    return failsOnlyChecks(record) && offered.healthy && !isFull(candidate);
+    if (!isOpen) return isLastResort(candidate) && !(side && causeOf(side.arms, offered) === "stopped");
+    return offered.capacity !== 0 && !(hasOptedOut(candidate) && (record.state === "critical" || !offered.healthy));
   };
   return admitted.map((rule, row) => (mayTry(table.candidates[row] as Candidate) ? ELIGIBLE : rule));
+}
+
+/** True if the cluster's own record makes it a `checked` last resort. */
+export function isLastResort(candidate: Candidate): boolean {
+  const { record } = candidate.cluster;
+  if (!failsOnlyChecks(record) || record.draining) return false;
+  return candidate.offered.healthy && !isFull(candidate) && !hasOptedOut(candidate);
 }
 
 /** True if the next check of the cluster's hub could bring it back. */

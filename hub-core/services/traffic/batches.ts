@@ -7,6 +7,7 @@ import { BoundedMap } from "../../base/bounded-map.ts";
 import type { Drops } from "../../base/telemetry/drops.ts";
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import { addResponse, addRetries, startOf } from "./figures.ts";
+import type { FilterReport, FilterReports } from "./filter-reports.ts";
 import { RequestList } from "./request-list.ts";
 import type { Series, TrafficRow, TroubledRequest } from "./rows.ts";
 import { MAX_SAMPLES, type Sample } from "./samples.ts";
@@ -19,6 +20,7 @@ export interface TrafficBatch {
   readonly rows: readonly TrafficRow[];
   readonly requests?: readonly TroubledRequest[] | undefined;
   readonly samples?: readonly Sample[] | undefined;
+  readonly filters?: readonly FilterReport[] | undefined;
   /** The clusters that have a long request under way. */
   readonly busy?: readonly ClusterId[] | undefined;
 }
@@ -56,6 +58,7 @@ export class TrafficOutbox {
   /** True for the clusters that may be drained. */
   readonly #busy = new Map<ClusterId, boolean>();
   readonly #busyPerBatch: number;
+  readonly #filters: FilterReports | undefined;
   #hasBusyLeft = false;
   #sampled = 0;
   readonly #drawId: () => string;
@@ -68,8 +71,9 @@ export class TrafficOutbox {
   /** The time of each namespace's latest failure. */
   readonly #failedAt = new BoundedMap<string, Millis>(MAX_SAMPLES);
 
-  /** `drawId` is called with the first batch, because a Worker has no randomness while it starts. */
-  constructor(drawId: () => string, busyPerBatch = MAX_BUSY) {
+  /** `drawId` is called with the first batch, because a Worker has no randomness while it starts. A site has no `filters`. */
+  constructor(drawId: () => string, busyPerBatch = MAX_BUSY, filters?: FilterReports) {
+    this.#filters = filters;
     this.#busyPerBatch = busyPerBatch;
     this.#drawId = drawId;
   }
@@ -192,8 +196,9 @@ export class TrafficOutbox {
 
   /** The batch to send now, if there is any. */
   next(): TrafficBatch | undefined {
-    if (this.#unacknowledged || (this.#waiting.size + this.#sampled + this.#busy.size === 0 && this.troubled.isEmpty))
-      return this.#unacknowledged;
+    if (this.#unacknowledged) return this.#unacknowledged;
+    const filters = this.#filters?.take() ?? [];
+    if (this.#waiting.size + this.#sampled + this.#busy.size + filters.length === 0 && this.troubled.isEmpty) return;
     let bytes = 0;
     const rows = this.#waiting.take((row) => {
       if (bytes >= MAX_BATCH_BYTES) return false;
@@ -211,6 +216,7 @@ export class TrafficOutbox {
       rows,
       ...(!this.troubled.isEmpty && { requests: this.troubled.take() }),
       ...(this.#sampled > 0 && { samples: [...this.#samples.values()].flat() }),
+      ...(filters.length > 0 && { filters }),
       ...(this.#busy.size > 0 && { busy: this.#takeBusy() }),
     };
     if (this.#batches % REST_BATCHES === 0) this.#resting.clear();

@@ -3,11 +3,12 @@ import type { RecordOf } from "../../base/wire/record-kind.ts";
 import type { Feature } from "../../hub/feature.ts";
 import { extended, forCaller, inNamespace, onePage, READ } from "../../hub/requests/rules.ts";
 import type { TrafficBatch } from "./batches.ts";
+import { FiltersInUse } from "./filters-in-use.ts";
 import { Ledger } from "./ledger.ts";
 import { reportsUptime, trafficMetrics } from "./metrics.ts";
 import { type TrafficPart, type TrafficQuery, uncountedIn } from "./parts.ts";
 import { RecentVisits } from "./recent-visits.ts";
-import { visitsRecord } from "./records.ts";
+import { filtersRecord, visitsRecord } from "./records.ts";
 import type { RequestQuery, RequestsPart } from "./request-list.ts";
 import type { StoredJournal, TrafficWrite } from "./rows.ts";
 import { UptimeWatch } from "./uptime-watch.ts";
@@ -15,8 +16,13 @@ import { UptimeWatch } from "./uptime-watch.ts";
 declare module "../../base/machine/feature-types.ts" {
   interface FeatureTypes {
     traffic: {
-      state: { readonly ledger: Ledger; readonly uptime: UptimeWatch; readonly visits: RecentVisits };
-      record: RecordOf<typeof visitsRecord>;
+      state: {
+        readonly ledger: Ledger;
+        readonly uptime: UptimeWatch;
+        readonly visits: RecentVisits;
+        readonly filters: FiltersInUse;
+      };
+      record: RecordOf<typeof visitsRecord | typeof filtersRecord>;
       request:
         | { readonly kind: "traffic-read"; readonly query: TrafficQuery }
         | { readonly kind: "requests-read"; readonly query: RequestQuery };
@@ -44,16 +50,21 @@ const OF_THIS_HUB = { ...READ, needsCatalog: () => false } as const;
 export const traffic: Feature<"traffic", "declarations"> = {
   name: "traffic",
   needs: ["declarations"],
-  records: [visitsRecord],
+  records: [visitsRecord, filtersRecord],
   open: (hub, { stored }) => {
     const ledger = new Ledger(hub, stored.trafficJournal ?? null);
     const visits = new RecentVisits(hub);
     ledger.listeners.push((rows, _, now) => visits.count(rows, now));
-    return { ledger, uptime: new UptimeWatch(hub), visits };
+    return { ledger, uptime: new UptimeWatch(hub), visits, filters: new FiltersInUse(hub) };
   },
-  tick: (hub, ctx) => hub.traffic.visits.tick(ctx),
-  nextDeadline: (hub) => hub.traffic.visits.nextDeadline(),
-  recordChanged: (hub, { origin, body }) => hub.traffic.visits.changed(origin, body?.visits ?? []),
+  tick: ({ traffic: { visits, filters } }, ctx) => {
+    for (const each of [visits, filters]) if (each.nextDeadline() <= ctx.now) each.tick(ctx);
+  },
+  nextDeadline: ({ traffic: { visits, filters } }) => Math.min(visits.nextDeadline(), filters.nextDeadline()),
+  recordChanged: ({ traffic: { visits, filters } }, { of, origin, body }) => {
+    if (of === visitsRecord) visits.changed(origin, body?.kind === "visits" ? body.visits : []);
+    else filters.changed(origin, body?.kind === "filters" ? body.filters : []);
+  },
   save: (hub, ctx) => {
     hub.traffic.ledger.tick(ctx);
     if (hub.departure.state !== "leaving") hub.traffic.uptime.tick(ctx);
@@ -81,6 +92,7 @@ export const traffic: Feature<"traffic", "declarations"> = {
     "edge-sync": {
       answer: (hub, request, next) => {
         hub.traffic.ledger.receive(request.traffic, hub.now);
+        hub.traffic.filters.count(request.traffic?.filters ?? [], hub.now);
         return next(request);
       },
     },

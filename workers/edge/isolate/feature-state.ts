@@ -18,6 +18,8 @@ export interface FeatureState extends SyncPart, HubExchange {
   leases(client: HubClient): ServiceLeases;
   /** The proxy has answered a request. */
   proxied(request: Proxied): void;
+  /** The proxy has answered a visit, whether or not it is in the traffic figures. */
+  visited(visit: Visited): void;
 }
 
 /** The services that differ from the federation's settings. */
@@ -62,4 +64,10 @@ export interface Proxied {
   readonly isVisit: boolean;
   /** `request.cf.country`. */
   readonly country: unknown;
+}
+
+export interface Visited extends Pick<Proxied, "namespace" | "service" | "status" | "tried"> {
+  readonly question: RouteQuestion;
+  /** Tells visitors apart. */
+  readonly visitor: string;
 }

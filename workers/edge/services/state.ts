@@ -1,6 +1,8 @@
 /** An isolate's state for services: their declared rules, the leases, and the traffic that it has not reported yet. */
 import type { Deployment, Env } from "../../../durable-objects/deployment/index.ts";
+import { hash32 } from "../../../hub-core/base/random.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
+import { filterOf } from "../../../hub-core/services/serving/visitor-filter.ts";
 import {
   MAX_DRAINED,
   type TrafficBatch,
@@ -8,11 +10,12 @@ import {
   TrafficOutbox,
 } from "../../../hub-core/services/traffic/batches.ts";
 import { countryOf } from "../../../hub-core/services/traffic/figures.ts";
+import { FilterReports, visitorMark } from "../../../hub-core/services/traffic/filter-reports.ts";
 import { ejectionsIn, type Findings } from "../../../hub-core/services/traffic/findings.ts";
 import { peerKeysOf } from "../../../lib/env.ts";
 import type { IsolateClock } from "../../../lib/isolate-clock.ts";
 import { LeaseKeeper } from "../../../lib/single-active/lease-keeper.ts";
-import type { FeatureState, Proxied } from "../isolate/feature-state.ts";
+import type { FeatureState, Proxied, Visited } from "../isolate/feature-state.ts";
 import type { HubClient, SyncFields } from "../replica/index.ts";
 import { HeldSites } from "./held-sites.ts";
 import { EdgeLeases, type LeasingEdge } from "./leases.ts";
@@ -23,7 +26,8 @@ const ALL_WELL: Findings = { usual_times: [] };
 export class ServiceState implements FeatureState {
   rules: HeldSites | null = null;
   findings: Findings = {};
-  readonly traffic = new TrafficOutbox(() => crypto.randomUUID(), MAX_DRAINED);
+  readonly #filters = new FilterReports();
+  readonly traffic = new TrafficOutbox(() => crypto.randomUUID(), MAX_DRAINED, this.#filters);
   readonly #edge: LeasingEdge;
   readonly #fromSites = new TrafficInbox();
 
@@ -77,6 +81,12 @@ export class ServiceState implements FeatureState {
     if (trouble) this.traffic.troubled.add(trouble);
     const origin = countryOf(country) ?? this.#edge.deployment.region.id;
     this.traffic.count({ namespace, service, site: "", isSteered, isVisit, tried, status, tookMs, origin }, now);
+  }
+
+  visited({ namespace, service, question, visitor, status, tried }: Visited): void {
+    const visitors = [visitorMark(hash32(visitor))];
+    const filter = filterOf(question);
+    this.#filters.add({ namespace, service, filter, visitors, isServed: tried.length > 0, hasFailed: status >= 500 });
   }
 
   /** Passes on what a site Worker has counted, with the next sync. */

@@ -91,6 +91,7 @@ export async function carry(c: Call, proxied: Proxied): Promise<Response> {
     trail,
     isPublic,
     isVisit: stated !== null,
+    visit,
     rules,
     cf: request.cf,
   });

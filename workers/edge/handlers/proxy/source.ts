@@ -25,8 +25,10 @@ import {
 } from "../../../../lib/proxy/service-stats.ts";
 import type { Spillable } from "../../../../lib/proxy/spilling/queues.ts";
 import type { Trail } from "../../../../lib/proxy/trail.ts";
+import { stickyKeyOf } from "../../../../lib/visit/affinity.ts";
 import type { VisitRules } from "../../../../lib/visit/rules.ts";
 import type { VisitSource } from "../../../../lib/visit/source.ts";
+import type { Visit } from "../../../../lib/visit/visit.ts";
 import type { Call } from "../../filters/edge-env.ts";
 import { decisionOf } from "../routing/route/index.ts";
 import { CANDIDATES, Destinations, reachFor } from "./destinations.ts";
@@ -42,6 +44,7 @@ interface Asked {
   readonly isPublic: boolean;
   /** True if the caller has stated a visitor. */
   readonly isVisit: boolean;
+  readonly visit: Visit;
   readonly rules: Pick<VisitRules, "positionSteers" | "triesLastResorts">;
   readonly cf: Request["cf"];
 }
@@ -149,9 +152,10 @@ export class EdgeSource implements VisitSource {
   }
 
   async count(status: number, tried: readonly ClusterId[], tookMs: DurationMs): Promise<void> {
-    const { call, trail, rules, cf, isVisit } = this.#asked;
+    const { call, question, trail, rules, cf, isVisit, visit } = this.#asked;
     const { namespace, service } = trail;
     const { feature } = this.#c.env;
+    if (isVisit) feature?.visited({ namespace, service, question, visitor: stickyKeyOf(visit), status, tried });
     const isFiltered = isSteered(call.query);
     // Healthy standbys do not help a caller that only the active cluster may serve.
     const lacksActive = !isFiltered && feature?.rules?.isSingleActive(namespace, service);
