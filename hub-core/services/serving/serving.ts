@@ -111,7 +111,6 @@ export class ServiceClusters {
     return {
       fits,
       canUse: (row) => fits(row) && !excluded.has((this.#candidates[row] as Candidate).cluster.record.clusterId),
-      areSelective: restrictions.version !== null,
     };
   }
 }
@@ -119,7 +118,6 @@ export class ServiceClusters {
 interface Wishes {
   canUse(row: number): boolean;
   fits?(row: number): boolean;
-  readonly areSelective?: boolean;
 }
 
 export function isServed(servers: readonly Server[]): boolean {

@@ -105,9 +105,9 @@ export class TrafficOutbox {
   }
 
   count(served: Served, now: Millis): void {
-    const { namespace, service, site, isSteered, isVisit, tried, status, tookMs, origin } = served;
+    const { namespace, service, site, isSteered, isVisit, cohort, tried, status, tookMs, origin } = served;
     const rowOf = (cluster: ClusterId = ""): TrafficRow | null =>
-      rowIn(this.#waiting, at, { namespace, service, site, isSteered, isVisit, cluster });
+      rowIn(this.#waiting, at, { namespace, service, site, isSteered, isVisit, cohort, cluster });
     const at = startOf("minute", now);
     const last = tried.length - 1;
     this.#requests += 1;

@@ -75,7 +75,7 @@ export class Ledger {
     // A request that arrives twice is listed once.
     for (const request of batch?.requests ?? []) this.#requests.add(request);
     this.#hasNewRequests ||= batch?.requests !== undefined;
-    for (const { isSteered: _, isVisit: __, ...row } of rows) {
+    for (const { isSteered: _, isVisit: __, cohort: ___, ...row } of rows) {
       // The sender's clock may be ahead.
       this.#open.add(row, startOf("minute", Math.min(row.at, now)));
       this.totals.add(row, 0);

@@ -13,6 +13,8 @@ export interface Series {
   readonly isSteered?: boolean | undefined;
   /** The requests are visits of `mpreg.fetch`. Hubs do not store this either. */
   readonly isVisit?: boolean | undefined;
+  /** Set only while a canary runs, which keeps writes and sticky keys apart by it. Hubs do not store it. */
+  readonly cohort?: number | undefined;
 }
 
 export interface Figures {

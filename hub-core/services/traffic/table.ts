@@ -25,14 +25,18 @@ export function rowIn(rows: Rows, at: Millis, series: Series): TrafficRow | null
   if (rows.size >= MAX_SERIES && (site !== "" || cluster !== ""))
     return rowIn(rows, at, { namespace, service, site: "", cluster: "" });
   if (rows.size >= 2 * MAX_SERIES) return null;
-  const marks = { ...(series.isSteered && { isSteered: true }), ...(series.isVisit && { isVisit: true }) };
+  const marks = {
+    ...(series.isSteered && { isSteered: true }),
+    ...(series.isVisit && { isVisit: true }),
+    ...(series.cohort && { cohort: series.cohort }),
+  };
   const row = { at, namespace, service, site, cluster, ...marks, ...noFigures() };
   rows.insert(row);
   return row;
 }
 
-export function keyOf({ namespace, service, site, cluster, isSteered, isVisit }: Series): string {
-  return `${namespace} ${service} ${site} ${cluster}${isSteered ? " steered" : ""}${isVisit ? " visit" : ""}`;
+export function keyOf({ namespace, service, site, cluster, isSteered, isVisit, cohort }: Series): string {
+  return `${namespace} ${service} ${site} ${cluster}${isSteered ? " steered" : ""}${isVisit ? " visit" : ""}${cohort ? ` ${cohort}` : ""}`;
 }
 
 export class TrafficTable implements Rows {

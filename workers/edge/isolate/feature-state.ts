@@ -62,6 +62,7 @@ export interface Proxied {
   readonly tookMs: DurationMs;
   readonly isSteered: boolean;
   readonly isVisit: boolean;
+  readonly cohort?: number | undefined;
   /** `request.cf.country`. */
   readonly country: unknown;
 }

@@ -75,12 +75,15 @@ export class ServiceState implements FeatureState {
     return new EdgeLeases(this.#edge, client);
   }
 
-  proxied({ namespace, service, trail, status, tried, tookMs, isSteered, isVisit, country }: Proxied): void {
+  proxied({ namespace, service, trail, status, tried, tookMs, isSteered, isVisit, cohort, country }: Proxied): void {
     const now = Date.now();
     const trouble = trail.trouble(now);
     if (trouble) this.traffic.troubled.add(trouble);
     const origin = countryOf(country) ?? this.#edge.deployment.region.id;
-    this.traffic.count({ namespace, service, site: "", isSteered, isVisit, tried, status, tookMs, origin }, now);
+    this.traffic.count(
+      { namespace, service, site: "", isSteered, isVisit, cohort, tried, status, tookMs, origin },
+      now,
+    );
   }
 
   visited({ namespace, service, question, visitor, status, tried }: Visited): void {
