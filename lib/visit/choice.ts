@@ -51,6 +51,7 @@ export class VisitChoice implements Choice {
   readonly named: readonly Target[];
   readonly stats: ServiceStats;
   readonly page: string | undefined;
+  readonly kind: number | undefined;
   readonly visitor: string | undefined;
   readonly mayEject: boolean;
   readonly spillable: Spillable | undefined;
@@ -102,6 +103,7 @@ export class VisitChoice implements Choice {
     this.spillable = this.#limitSpilling();
 
     this.page = rules.tellsPagesApart ? visit.path : undefined;
+    this.kind = rules.tellsPagesApart ? kindOf(visit) : undefined;
     this.visitor = rules.tellsPagesApart ? stickyKeyOf(visit) : undefined;
     this.mayEject = service.mayEject;
     this.hasAffinity = session !== null;

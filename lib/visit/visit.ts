@@ -1,9 +1,8 @@
 /** The facts about a request, and about the service that it visits. */
 
-import { hash32 } from "../../hub-core/base/random.ts";
 import type { Millis } from "../../hub-core/base/types.ts";
 import type { ServiceRules } from "../../hub-core/services/declaration/declaration.ts";
-import { FIRST_WRITE_KIND } from "../../hub-core/services/traffic/samples.ts";
+import { kindOfRequest } from "../../hub-core/services/traffic/kinds.ts";
 import type { NamedHeaders } from "../http/request-head.ts";
 import type { ProxyLimits } from "../proxy/failover.ts";
 import type { Affinity } from "./affinity.ts";
@@ -85,10 +84,6 @@ export function defaultService(namespace: string, name: string, limits: ProxyLim
   };
 }
 
-/** Segments with a digit are taken for ids. The query's names tell a long poll from the handshake at the same path. */
 export function kindOf({ method, path, search }: Visit): number {
-  const segments = path.split("/", 8).filter((segment) => segment !== "" && !/\d/.test(segment));
-  const type = /\.[a-z]\w{1,4}$/.exec(path.slice(-6))?.[0] ?? "";
-  const hash = hash32(`${method} ${segments.slice(0, 3).join("/")} ${type} ${search.replace(/=[^&]*|\d/g, "")}`);
-  return (hash >>> 1) + (/^(POST|PUT|PATCH|DELETE)$/.test(method) ? FIRST_WRITE_KIND : 0);
+  return kindOfRequest(method, path, search);
 }
