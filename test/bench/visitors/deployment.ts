@@ -44,12 +44,13 @@ export function registrationOf(
   url: string,
   namespace = "shop",
   names: readonly string[] = ["checkout"],
+  offer: object = {},
 ): object {
   return {
     cluster_id: id,
     namespace,
     coordinates: { latitude, longitude },
-    services: names.map((name) => ({ name })),
+    services: names.map((name) => ({ name, ...offer })),
     endpoints: [{ url }],
     health_check: { url: `${url}/health` },
   };

@@ -26,7 +26,7 @@ function resultWith(event: EventName, change: Change, hubCalls = 200): Result {
     };
     return { ...visit, ...change(visit, number) };
   });
-  return resultOf(run, visits, "near", { hubCalls, toldS: Number.NaN, checks: 0 });
+  return resultOf(run, visits, "near", { hubCalls, toldS: Number.NaN, checks: 0, scheduledChecks: 0, alerts: 1 });
 }
 
 const missedWith = (...given: Parameters<typeof resultWith>): string[] => missedAims([resultWith(...given)], RELEASED);

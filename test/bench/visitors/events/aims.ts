@@ -7,7 +7,7 @@ import { EVENTS, type Promised, type Run, SETTINGS } from "./list.ts";
 export type Released = Readonly<Record<string, readonly Pick<Result, "hubCalls" | "moved">[]>>;
 
 type Aim = readonly [what: string, measured: number, limit: number];
-export type Figure = { [Key in keyof Result]: Result[Key] extends number ? Key : never }[keyof Result];
+export type Figure = { [Key in keyof Result]-?: Result[Key] extends number ? Key : never }[keyof Result];
 
 /** Another order of the same random numbers changes the calls by about this share. */
 const CALLS_NOISE = 0.03;
@@ -20,7 +20,7 @@ export const mean = (all: readonly number[]): number => all.reduce((sum, it) => 
 /** Takes the seeds of one event in one setting. A figure without visits, as in a shortened run, misses no aim. */
 export function missedAims(seeds: readonly Result[], released: Released): string[] {
   const [run] = seeds as [Result];
-  const { promised, intruder } = EVENTS[run.event];
+  const { promised, intruder, isRelease } = EVENTS[run.event];
   const of = (figure: Figure): number[] => seeds.map((it) => it[figure]).filter((it) => !Number.isNaN(it));
   const worst = (figure: Figure): number => Math.max(...of(figure));
   const before = (figure: "hubCalls" | "moved"): number =>
@@ -43,6 +43,19 @@ export function missedAims(seeds: readonly Result[], released: Released): string
     ],
     "no-worse": [["% moved, as the mean", mean(of("moved")), before("moved") + MOVED_NOISE]],
     unmoved: [["% moved", worst("moved"), 0]],
+    unnoticed: [
+      ["moved requests", worst("movedRequests"), 0],
+      ["doubled requests", worst("doubled"), 0],
+      ["repeated requests of the failing route", worst("retried"), 0],
+      ["cut requests", worst("cut"), 0],
+      ["canaries that were not promoted", seeds.filter(({ canary }) => isRelease && canary !== "promoted").length, 0],
+    ],
+    contained: [
+      ["% harmed after the first minute", worst("harmedLater"), 5],
+      ["alerts", worst("alerts"), 1],
+      ["runs without an alert", of("alerts").filter((it) => it === 0).length, 0],
+    ],
+    unamplified: [["requests for 100 visits", 100 * worst("requestsPerVisit"), 130]],
   };
   const always: Aim[] = [
     ["writes that arrived twice", worst("writtenTwice"), 0],

@@ -17,10 +17,28 @@ export interface Observed {
   readonly toldS: number;
   /** The number of requests to copies that belong to no visit. */
   readonly checks: number;
+  /** How many of them the interval of the checks explains. */
+  readonly scheduledChecks: number;
+  /** The number of notifications since the event. */
+  readonly alerts: number;
+  /** The last state of the event's canary. */
+  readonly canary?: string | undefined;
+}
+
+/** The numbers of requests by which an application or its clients could notice MPREG. They cover the whole run. */
+interface Noticed {
+  /** It first reached another copy than its client's first request to that build. */
+  readonly movedRequests: number;
+  /** It arrived more than once, although it neither failed nor was a read that met silence. */
+  readonly doubled: number;
+  /** It arrived more than once, and its route fails at every copy. */
+  readonly retried: number;
+  /** Its status differs from that in the control. */
+  readonly cut: number;
 }
 
 /** The figures count the visits near the first copy from the event on, unless they say otherwise. */
-export interface Result extends Run, Observed {
+export interface Result extends Run, Observed, Noticed {
   readonly visits: number;
   /** A harmed visit fails or is late. A page that fails at every copy harms nobody. */
   readonly harmed: number;
@@ -44,17 +62,40 @@ export interface Result extends Run, Observed {
   readonly writtenTwice: number;
   /** The number of the intruder's requests that have reached a copy. */
   readonly intrusions: number;
+  /** The requests that the copies got since the event for each visit of any sender, with probes. */
+  readonly requestsPerVisit: number;
   readonly steps: readonly { readonly harmed: number; readonly moved: number }[];
 }
 
 type Test = (visit: Outcome) => boolean;
 
 const share = (visits: readonly Outcome[], test: Test): number => (100 * visits.filter(test).length) / visits.length;
-const hasFailed: Test = ({ status, failsAt }) => status !== 200 && !(failsAt === "all" && status === 500);
+const hasFailed: Test = ({ status, failsAt, failsWith = 500 }) =>
+  status !== 200 && !(failsAt === "all" && status === failsWith);
 const isHarmed: Test = (visit) => hasFailed(visit) || visit.waitedMs > LATE_MS;
 const isStuck: Test = (visit) => hasFailed(visit) || visit.waitedMs > STUCK_MS;
 
-export function resultOf(run: Run, all: readonly Outcome[], firstCopy: string, observed: Observed): Result {
+function noticedIn(all: readonly Outcome[], control: readonly Outcome[]): Noticed {
+  const homes = new Map<string, string>();
+  const hasLeftHome: Test = ({ person, reached }) =>
+    reached !== undefined && homes.getOrInsert(`${person} ${reached.build}`, reached.id) !== reached.id;
+  const repeated = all.filter(({ arrivals, kind, metSilence }) => arrivals > (metSilence && kind !== "write" ? 2 : 1));
+  return {
+    movedRequests: all.filter(hasLeftHome).length,
+    doubled: repeated.filter(({ failsAt }) => !failsAt).length,
+    retried: repeated.filter(({ failsAt }) => failsAt).length,
+    cut: all.filter(({ status }, number) => status !== control[number]?.status).length,
+  };
+}
+
+/** `control` has the same visits, sent directly. */
+export function resultOf(
+  run: Run,
+  all: readonly Outcome[],
+  firstCopy: string,
+  observed: Observed,
+  control = all,
+): Result {
   const { repairedMs } = EVENTS[run.event];
   const near = all.filter(({ sender }) => sender === "near");
   const between = (from: DurationMs, to = Infinity): Outcome[] => near.filter(({ at }) => at >= from && at < to);
@@ -67,9 +108,13 @@ export function resultOf(run: Run, all: readonly Outcome[], firstCopy: string, o
       isHarmed,
     );
   const firstReads = between(0, MINUTE_MS).filter(({ kind }) => kind !== "write");
+  const everyones = all.filter(({ at }) => at >= 0);
+  const probes = Math.max(0, observed.checks - observed.scheduledChecks);
   return {
     ...run,
     ...observed,
+    ...noticedIn(all, control),
+    requestsPerVisit: everyones.reduce((sum, { arrivals }) => sum + arrivals, probes) / everyones.length,
     visits: visits.length,
     harmed: share(visits, isHarmed),
     harmedFirst: share(between(0, MINUTE_MS), isHarmed),

@@ -2,6 +2,16 @@
 import type { Random } from "../../../../hub-core/base/random.ts";
 import type { DurationMs } from "../../../../hub-core/base/types.ts";
 import { sleep } from "../../../../lib/waits.ts";
+import {
+  type Application,
+  failingOrder,
+  failingSearch,
+  LINKS,
+  MCP,
+  SLOW_SEARCH,
+  shopWith,
+  tabs,
+} from "./applications.ts";
 import type { Copy, Fault } from "./copy.ts";
 
 export interface Setting {
@@ -32,7 +42,18 @@ export type SettingName = keyof typeof settings;
 export const SETTINGS: Readonly<Record<SettingName, Setting>> = settings;
 
 /** aims.ts has the limits for each promise. */
-export type Promised = "avoided" | "left" | "served" | "spread" | "back" | "calm" | "no-worse" | "unmoved";
+export type Promised =
+  | "avoided"
+  | "left"
+  | "served"
+  | "spread"
+  | "back"
+  | "calm"
+  | "no-worse"
+  | "unmoved"
+  | "unnoticed"
+  | "contained"
+  | "unamplified";
 
 export interface Event {
   readonly promised: Promised;
@@ -49,7 +70,24 @@ export interface Event {
   readonly badPage?: number;
   /** Further requests, which are not counted as visits. */
   readonly intruder?: "visitor" | "anonymous" | "namespace";
-  /** `first` is the copy near the counted visitors. */
+  /** It replaces the shop, and its clients return. */
+  readonly application?: Application;
+  /** A canary begins with the event, and its copy is beside the first one. */
+  readonly isRelease?: boolean;
+  /** The Worker sets it for each visit. A jurisdiction or a tag excludes the last city. Sites have no filters. */
+  readonly filter?: "jurisdiction" | "tags" | "sticky";
+  /** Further copies near the first one. A single one is in the same city. */
+  readonly neighbours?: number;
+  /** The following three describe each copy. */
+  readonly workers?: number;
+  readonly endpoints?: number;
+  readonly services?: number;
+  /** The size of each write's body. */
+  readonly uploadBytes?: number;
+  readonly hasOnlyReads?: boolean;
+  /** The fault that all copies have from the first visit on, until `happen` replaces it. */
+  readonly usual?: Fault;
+  /** `first` is the copy near the counted visitors. `all` has its neighbours last. */
   happen?(first: Copy, all: readonly Copy[], random: Random): unknown;
 }
 
@@ -85,6 +123,23 @@ function pauseOften(copy: Copy, random: Random): Promise<never> {
 const TEN_SECONDS = (): DurationMs => 10_000;
 const CALM = { promised: "calm", seconds: 120 } as const;
 const UNMOVED = { promised: "unmoved", seconds: 120 } as const;
+const ANSWERS_500 = { ...lasting("avoided", { pageStatus: 500 }), seconds: 120 } as const;
+
+const healthy = (application: Application, rest?: Partial<Event>): Event => ({
+  promised: "unnoticed",
+  seconds: 90,
+  application,
+  ...rest,
+});
+
+const longWork = (path: string, seconds: number, isWrite = false): Event =>
+  healthy(shopWith({ path, isWrite, ms: [seconds * 1_000, seconds * 1_000], weight: 0.2 }), { seconds: 60 });
+
+const regionFails = (copies: number): Event => ({
+  ...ANSWERS_500,
+  neighbours: copies - 1,
+  happen: (first, all) => [first, ...all.slice(1 - copies)].map((copy) => copy.suffer({ pageStatus: 500 })),
+});
 
 const events = {
   "answers-500": lasting("avoided", { pageStatus: 500 }),
@@ -113,9 +168,40 @@ const events = {
   "bad-visitor": { ...UNMOVED, intruder: "visitor" },
   anonymous: { ...UNMOVED, intruder: "anonymous" },
   "bad-namespace": { ...UNMOVED, intruder: "namespace" },
+  "slow-tool": healthy(MCP),
+  "slow-tool-twins": healthy(MCP, { neighbours: 1 }),
+  "slow-tool-local": healthy({ ...MCP, isLocal: true }),
+  "slow-tool-sticky": healthy(MCP, { neighbours: 1, filter: "sticky" }),
+  "slow-route": healthy(SLOW_SEARCH),
+  "slow-route-twins": healthy(SLOW_SEARCH, { neighbours: 1 }),
+  "link-one-worker": healthy(LINKS, { workers: 1 }),
+  "link-probe-closed": healthy(LINKS, { usual: { unknownPaths: "closed" } }),
+  "link-probe-ignored": healthy(LINKS, { usual: { unknownPaths: "ignored" } }),
+  "export-20": longWork("/export/*", 20),
+  "export-90": longWork("/export/*", 90),
+  "write-35": longWork("/api/completions", 35, true),
+  "read-route-500": healthy(failingSearch(500)),
+  "read-route-503": healthy(failingSearch(503)),
+  "write-route-500": healthy(failingOrder(500)),
+  "write-route-503": healthy(failingOrder(503)),
+  "open-tabs": healthy(tabs("private"), { isRelease: true, seconds: 150 }),
+  "open-tabs-public": healthy(tabs("public, max-age=0, must-revalidate"), { isRelease: true, seconds: 150 }),
+  "jurisdiction-500": { ...ANSWERS_500, filter: "jurisdiction" },
+  "tags-500": { ...ANSWERS_500, filter: "tags" },
+  "sticky-500": { ...ANSWERS_500, filter: "sticky" },
+  "full-disk": { ...lasting("avoided", { writeStatus: 500 }), seconds: 120, uploadBytes: 100_000 },
+  "peers-unchecked": { ...ANSWERS_500, usual: { checkStatus: 500 } },
+  "near-12": regionFails(12),
+  "near-40": regionFails(40),
+  "endpoints-24": { ...ANSWERS_500, promised: "contained", endpoints: 24 },
+  "services-30": { ...ANSWERS_500, promised: "contained", services: 30 },
+  "all-503": { ...everywhere("unamplified", { pageStatus: 503 }), hasOnlyReads: true },
 } satisfies Record<string, Event>;
 export type EventName = keyof typeof events;
 export const EVENTS: Readonly<Record<EventName, Event>> = events;
+
+export const isPossible = (event: EventName, setting: SettingName): boolean =>
+  !EVENTS[event].filter || SETTINGS[setting].front === "worker";
 
 export interface Run {
   readonly event: EventName;

@@ -5,7 +5,7 @@ import { chosen, measured, refuse } from "../../bill/rows.ts";
 import { printReport } from "../../table.ts";
 import { isComparedWithRelease, nameOf } from "./aims.ts";
 import type { Result } from "./figures.ts";
-import { EVENTS, type EventName, type Run, SETTINGS, type SettingName } from "./list.ts";
+import { EVENTS, type EventName, isPossible, type Run, SETTINGS, type SettingName } from "./list.ts";
 import released from "./released.json" with { type: "json" };
 import { lineOf, reportOf } from "./report.ts";
 
@@ -63,10 +63,13 @@ export async function judgeEvents(options: EventOptions, seeds: readonly number[
       "--write records simulated runs of the usual length from seed 1 on. Remove --workerd, --seconds and --seed.",
     );
   const runs = eventsOf(options).flatMap((event) =>
-    settings.flatMap((setting) =>
-      seeds.map((seed): Run => ({ event, setting, seed, seconds: seconds ?? EVENTS[event].seconds })),
-    ),
+    settings
+      .filter((setting) => isPossible(event, setting))
+      .flatMap((setting) =>
+        seeds.map((seed): Run => ({ event, setting, seed, seconds: seconds ?? EVENTS[event].seconds })),
+      ),
   );
+  if (runs.length === 0) refuse("A site has no filters. Name another setting for these events.");
   const show = (result: Result): void => console.error(lineOf(result, options.timeline));
   const results = workerd
     ? await (await import("./real.ts")).measuredInRealTime(runs, show)

@@ -58,7 +58,13 @@ async function played(scenes: readonly Scene[]): Promise<Result[]> {
     return await Promise.all(
       scenes.map(async (scene, at) => {
         const outcomes = await scene.play(senders[at] as Send);
-        const observed = { hubCalls: Number.NaN, toldS: Number.NaN, checks: scene.checks };
+        const observed = {
+          hubCalls: Number.NaN,
+          toldS: Number.NaN,
+          checks: scene.checks,
+          scheduledChecks: Number.NaN,
+          alerts: Number.NaN,
+        };
         return resultOf(scene.run, outcomes, scene.copies[0].id, observed);
       }),
     );

@@ -22,6 +22,16 @@ const PARTICULARS: Partial<Record<Promised, (seeds: Seeds) => string>> = {
   served: (seeds) => `${cell(seeds, "unserved")} unserved`,
   spread: (seeds) => `median ${text(median(seeds.map(({ harmed }) => harmed)))} % harmed`,
   back: (seeds) => `${cell(seeds, "back", Math.min)} % back`,
+  unnoticed: (seeds) =>
+    [
+      `${cell(seeds, "movedRequests")} moved`,
+      `${cell(seeds, "doubled")} doubled`,
+      `${cell(seeds, "cut")} cut`,
+      ...(EVENTS[seeds[0].event].application?.later?.failsWith ? [`${cell(seeds, "retried")} retried`] : []),
+      ...new Set(seeds.flatMap(({ canary }) => canary ?? [])),
+    ].join(", "),
+  contained: (seeds) => `${cell(seeds, "alerts")} alerts`,
+  unamplified: (seeds) => `${Math.max(...seeds.map((it) => it.requestsPerVisit)).toFixed(2)} requests a visit`,
 };
 
 function toldOf(seeds: Seeds): string {
@@ -47,6 +57,7 @@ const LEGEND = [
   "moved: % that another copy answered. calls, checks: to hubs and to copies, in a minute. told: the first alert that names the copy",
   "stuck: reads of the first minute that failed or waited over 5 s. until: the last such visit",
   "unserved: failed visits, from 3 s after a copy listens. back: visits at the copy, from a minute after its repair",
+  "moved, doubled, cut under also: requests of all clients that reached another copy than their first, arrived twice, or got another status than directly",
 ];
 
 export function lineOf(result: Result, hasTimeline: boolean): string {

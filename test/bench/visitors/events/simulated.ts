@@ -10,16 +10,23 @@ import { Platform } from "../../bill/platform.ts";
 import { Scheduler } from "../../bill/scheduler.ts";
 import { FLAG, federationFile, README_WORKER, registrationOf, type UserWorker } from "../deployment.ts";
 import { userWorker } from "../user-worker.ts";
-import { CHECK_PATH, type Copy } from "./copy.ts";
+import { responseHeaders } from "./applications.ts";
+import { CHECK_PATH, type Copy, NEW_BUILD } from "./copy.ts";
 import { MINUTE_MS, type Result, resultOf } from "./figures.ts";
-import type { Run } from "./list.ts";
-import { COPY_HEADER, OTHER_SERVICES, Scene, type Send, WARM_UP_MS } from "./scene.ts";
+import type { Event, Run } from "./list.ts";
+import { COPY_HEADER, OTHER_SERVICES, type Outcome, Scene, type Send, type Visit, WARM_UP_MS } from "./scene.ts";
 import { serverOf } from "./server.ts";
 
 const ELECTIONS_MS: DurationMs = 30_000;
 /** Together with the warm-up, this is longer than a new cluster's ramp-up. */
 const COPIES_SETTLE_MS: DurationMs = 60_000;
 const RECEIVER = { name: "operator", type: "slack", url: "https://chat.shop.test/" };
+const FILTER_HEADER = "x-filter";
+/** The jurisdiction and the tag that the filters ask for. */
+const TENANTS = "eu";
+const PLAN = { namespace: "shop", version: NEW_BUILD, steps: [25, 100], every_ms: 30_000, min_requests: 20 };
+/** A sites file allows no more. */
+const MAX_DECLARED_ENDPOINTS = 16;
 
 const OTHER_WORKER: UserWorker = {
   name: "other",
@@ -31,7 +38,22 @@ const OTHER_WORKER: UserWorker = {
     export default { fetch: (request) => mpreg.fetch(new URL(request.url).hostname.split(".")[0], request) };`,
 };
 
+/** It passes each visit to the service that its host names, with the filter that its tenant needs. */
+const TENANT_WORKER: UserWorker = {
+  ...README_WORKER,
+  source: README_WORKER.source.replace(
+    '"checkout", request)',
+    `new URL(request.url).hostname.split(".")[0], request, { headers: JSON.parse(request.headers.get("${FILTER_HEADER}")) })`,
+  ),
+};
+if (TENANT_WORKER.source === README_WORKER.source)
+  throw new Error("The README's Worker no longer has the expected call.");
+
+type Call = [path: string, body: unknown, method?: string];
+
 const urlOf = ({ id }: Copy): string => `https://${id}.copies.test`;
+const urlsOf = (copy: Copy, { endpoints = 1 }: Event): string[] =>
+  Array.from({ length: endpoints }, (_, at) => (at ? `https://${copy.id}-${at}.copies.test` : urlOf(copy)));
 const hostOf = (service: string, namespace: string): string => `${service}.${namespace}.test`;
 
 async function measure(run: Run): Promise<Result> {
@@ -43,25 +65,30 @@ async function measure(run: Run): Promise<Result> {
   const deployed = deployable(String(file), "federation.yaml");
   const { federation } = deployed;
   const platform = new Platform(deployed, isolateRules(scene), scheduler);
-  for (const copy of [...scene.copies, ...scene.strangers])
-    platform.servers.set(
-      new URL(urlOf(copy)).host,
-      serverOf(copy, (path, visit) => scene.serve(copy, path, visit)),
-    );
+  const { application } = scene.event;
+  const headersOf = application && ((path: string) => responseHeaders(application, path));
+  for (const copy of [...scene.copies, ...scene.strangers, ...(scene.canary ? [scene.canary] : [])]) {
+    const server = serverOf(copy, (path, visit) => scene.serve(copy, path, visit), headersOf);
+    for (const url of urlsOf(copy, scene.event)) platform.servers.set(new URL(url).host, server);
+  }
   let toldAt: Millis | undefined;
+  let alerts = 0;
   platform.servers.set(new URL(RECEIVER.url).host, {
     place: first.place,
     async answer(request) {
       if ((await request.text()).includes(first.id) && scheduler.now >= scene.beganAt) toldAt ??= scheduler.now;
+      if (scheduler.now >= scene.beganAt) alerts += 1;
       return new Response("ok");
     },
   });
 
   await scheduler.run(ELECTIONS_MS);
-  for (const [path, body, method = "POST"] of setupOf(scene))
-    await scheduler.finish(() => callApi(federation, path, body, { method, region: 1 }));
+  const operate = <T>([path, body, method = "POST"]: Call): Promise<T> =>
+    callApi(federation, path, body, { method, region: 1 });
+  for (const call of setupOf(scene, scene.copies)) await scheduler.finish(() => operate(call));
   // The seed decides how long before the next check the event begins.
-  const phaseMs = new Random(run.seed + 2_000).below(federation.settings.registry.healthCheckIntervalMs);
+  const { healthCheckIntervalMs } = federation.settings.registry;
+  const phaseMs = new Random(run.seed + 2_000).below(healthCheckIntervalMs);
   await scheduler.run(COPIES_SETTLE_MS + phaseMs);
 
   const countCalls = async (): Promise<number> => {
@@ -70,10 +97,27 @@ async function measure(run: Run): Promise<Result> {
     await sleep(run.seconds * 1_000);
     return ((platform.hubCalls - before) * MINUTE_MS) / (run.seconds * 1_000);
   };
+  /** Returns the canary's last state. */
+  const release = async (next: Copy): Promise<string | undefined> => {
+    await sleep(WARM_UP_MS);
+    await operate(["/api/canaries/checkout/start", PLAN]);
+    for (const call of setupOf(scene, [...scene.copies, next], [next])) await operate(call);
+    await sleep(run.seconds * 1_000);
+    return (await operate<{ canaries: { state: string }[] }>(["/api/canaries", undefined])).canaries[0]?.state;
+  };
   const send = senderOf(scene, platform, federation.regions[0]?.url as string);
-  const [outcomes, hubCalls] = await scheduler.finish(() => Promise.all([scene.play(send), countCalls()]));
+  const [outcomes, hubCalls, canary] = await scheduler.finish(() =>
+    Promise.all([scene.play(send), countCalls(), scene.canary && release(scene.canary)]),
+  );
   const toldS = ((toldAt ?? Number.NaN) - scene.beganAt) / 1_000;
-  return resultOf(run, outcomes, first.id, { hubCalls, toldS, checks: scene.checks });
+  const scheduledChecks = (scene.copies.length * (scheduler.now - scene.beganAt)) / healthCheckIntervalMs;
+  const observed = { hubCalls, toldS, checks: scene.checks, scheduledChecks, alerts, canary };
+  return resultOf(run, outcomes, first.id, observed, application ? await controlOf(run) : outcomes);
+}
+
+function controlOf(run: Run): Promise<Outcome[]> {
+  scheduler.clear();
+  return scheduler.finish(() => new Scene(run).playDirectly());
 }
 
 /** Each version of the product gets the same isolates for a seed. */
@@ -86,8 +130,8 @@ function isolateRules({ run, setting }: Scene): IsolateRules {
   };
 }
 
-/** Returns the operator's calls. */
-function setupOf({ copies, strangers, setting }: Scene): [path: string, body: unknown, method?: string][] {
+/** Returns the operator's calls after which the shop has `copies`, of which `added` are new. */
+function setupOf({ event, services, strangers, setting }: Scene, copies: readonly Copy[], added = copies): Call[] {
   const apply = (file: object): [string, unknown] => [
     "/api/sites/apply",
     { declaration: declarationOf(JSON.stringify(file)) },
@@ -95,11 +139,22 @@ function setupOf({ copies, strangers, setting }: Scene): [path: string, body: un
   const shop = { namespace: "shop", notifications: [RECEIVER] };
   if (setting.front === "site")
     return [
-      apply({ ...shop, ...sitesOf("shop", ["checkout"], copies) }),
-      ...(strangers.length > 0 ? [apply({ namespace: "other", ...sitesOf("other", OTHER_SERVICES, strangers) })] : []),
+      apply({ ...shop, ...sitesOf("shop", services, copies, event) }),
+      ...(strangers.length > 0
+        ? [apply({ namespace: "other", ...sitesOf("other", OTHER_SERVICES, strangers, event) })]
+        : []),
     ];
+  const registration = (copy: Copy): object => {
+    const fits = event.filter && copy !== copies[2];
+    const offer = { ...(fits && { tags: [TENANTS] }), ...(event.isRelease && { version: copy.build }) };
+    return {
+      ...registrationOf(copy, urlOf(copy), "shop", services, offer),
+      ...(fits && { jurisdiction: TENANTS }),
+      endpoints: urlsOf(copy, event).map((url) => ({ url })),
+    };
+  };
   const registrations = [
-    ...copies.map((it) => registrationOf(it, urlOf(it))),
+    ...added.map(registration),
     ...strangers.map((it) => registrationOf(it, urlOf(it), "other", OTHER_SERVICES)),
   ];
   return [
@@ -109,12 +164,13 @@ function setupOf({ copies, strangers, setting }: Scene): [path: string, body: un
   ];
 }
 
-function sitesOf(namespace: string, names: readonly string[], copies: readonly Copy[]): object {
+function sitesOf(namespace: string, names: readonly string[], copies: readonly Copy[], event: Event): object {
   const clustersOf = (name: string): object[] =>
     copies.map((copy) => ({
       id: names.length === 1 ? copy.id : `${copy.id}-${name}`,
       coordinates: { latitude: copy.place.latitude, longitude: copy.place.longitude },
-      endpoints: [urlOf(copy)],
+      endpoints: urlsOf(copy, event).slice(0, MAX_DECLARED_ENDPOINTS),
+      ...(event.isRelease && { version: copy.build }),
     }));
   return {
     sites: names.map((service) => ({ hosts: [hostOf(service, namespace)], service })),
@@ -122,9 +178,14 @@ function sitesOf(namespace: string, names: readonly string[], copies: readonly C
   };
 }
 
-function senderOf({ setting }: Scene, platform: Platform, edge: string): Send {
+function filterOf({ filter }: Event, { person }: Visit): object {
+  return filter ? { [`x-mpreg-${filter}`]: filter === "sticky" ? `customer-${person}` : TENANTS } : {};
+}
+
+function senderOf({ setting, event }: Scene, platform: Platform, edge: string): Send {
   const workerOf = (user: UserWorker) => userWorker((...to) => ({ fetch: platform.bind(...to) }), scheduler, user);
-  const deliver = (...[{ sender, service, path, from }, message]: Parameters<Send>): Promise<Response> => {
+  const deliver = (...[visit, message]: Parameters<Send>): Promise<Response> => {
+    const { sender, service, path, from } = visit;
     if (sender === "anonymous") {
       const headers = { ...message.headers, "x-mpreg-namespace": "shop" };
       return platform.call(new Request(`${edge}/proxy/${service}${path}`, { ...message, headers }), from);
@@ -132,11 +193,14 @@ function senderOf({ setting }: Scene, platform: Platform, edge: string): Send {
     const isStranger = sender === "namespace";
     const request = new Request(`https://${hostOf(service, isStranger ? "other" : "shop")}${path}`, message);
     if (setting.front === "site") return platform.visit(request, from);
-    return platform.visitWorker(workerOf(isStranger ? OTHER_WORKER : README_WORKER), request, from);
+    if (isStranger) return platform.visitWorker(workerOf(OTHER_WORKER), request, from);
+    if (!event.filter && !event.services) return platform.visitWorker(workerOf(README_WORKER), request, from);
+    request.headers.set(FILTER_HEADER, JSON.stringify(filterOf(event, visit)));
+    return platform.visitWorker(workerOf(TENANT_WORKER), request, from);
   };
   return async (visit, message) => {
     const { status, headers } = await deliver(visit, message);
-    return { status, copy: headers.get(COPY_HEADER) };
+    return { status, copy: headers.get(COPY_HEADER), setCookies: headers.getSetCookie() };
   };
 }
 
