@@ -41,6 +41,17 @@ interface Streamed {
   readonly movedAt: () => Millis;
   /** True while the cluster has not taken even the beginning of a file that was too large to get a length. */
   readonly isUnread?: () => boolean;
+  readonly progress?: UploadProgress;
+  /** Takes `stream`, and returns one whose end `progress` shows. Without it, the runtime passes the body on unseen. */
+  readonly watched?: () => ReadableStream;
+}
+
+/** How much of its body the client has sent. */
+export interface UploadProgress {
+  /** Stays 0 if the runtime passes the body on. */
+  bytes: number;
+  /** The time of the last byte, by `Date.now`. */
+  endedAt: Millis | null;
 }
 
 export interface GrpcCall {
@@ -56,6 +67,8 @@ export const MOST_KEPT_BYTES = 64 * 1_024;
 const MOST_KEPT_READS = 256;
 /** Minimum upload rate. Slower uploads time out. */
 const LEAST_BYTES_PER_SECOND = 32 * 1_024;
+/** Servers give a client at least this long to send its body. */
+const LEAST_PATIENCE_MS: DurationMs = 3_000;
 
 export async function payloadOf(request: Upload, maxBytes: number, now = Date.now): Promise<Payload | BodyFault> {
   if (!request.body) return NO_BODY;
@@ -64,7 +77,7 @@ export async function payloadOf(request: Upload, maxBytes: number, now = Date.no
   const length = statedLength(request.headers);
   if (length === null) return counted(request.body.getReader(), maxBytes, now, true);
   if (length > maxBytes) return "too-large";
-  if (length > MOST_KEPT_BYTES) return { kind: "stream", stream: request.body, broken: null, length, movedAt: () => 0 };
+  if (length > MOST_KEPT_BYTES) return passedOn(request.body, length);
   try {
     const bytes = await request.arrayBuffer();
     return bytes.byteLength === 0 ? NO_BODY : { kind: "kept", bytes };
@@ -72,6 +85,21 @@ export async function payloadOf(request: Upload, maxBytes: number, now = Date.no
     // The client disconnected before anything was sent to a cluster.
     return "incomplete";
   }
+}
+
+/** The runtime moves the bytes, which costs the Worker no CPU time. */
+function passedOn(stream: ReadableStream, length: number): Streamed {
+  const progress: UploadProgress = { bytes: 0, endedAt: null };
+  const watched = (): ReadableStream => {
+    const { readable, writable } = new FixedLengthStream(length);
+    // A failure ends the attempt through `readable`.
+    stream.pipeTo(writable).then(
+      () => (progress.endedAt = Date.now()),
+      () => undefined,
+    );
+    return readable;
+  };
+  return { kind: "stream", stream, broken: null, length, movedAt: () => 0, progress, watched };
 }
 
 /**
@@ -150,13 +178,16 @@ export function counted(
   const broken = new AbortController();
   let left = maxBytes;
   let movedAt = now();
+  const progress: UploadProgress = { bytes: 0, endedAt: null };
   /** All reads so far, including one that still waits for the client. Null once they are too large to keep. */
   let kept: Promise<Uint8Array | null>[] | null = mayRewind ? [] : null;
   const read = async (): Promise<Uint8Array | null> => {
     const part = await reader.read().catch(() => null);
     movedAt = now();
     left -= part?.value?.byteLength ?? 0;
-    if (maxBytes - left > MOST_KEPT_BYTES || (kept?.length ?? 0) > MOST_KEPT_READS) kept = null;
+    progress.bytes += part?.value?.byteLength ?? 0;
+    if (part?.done || progress.bytes === length) progress.endedAt ??= Date.now();
+    if (progress.bytes > MOST_KEPT_BYTES || (kept?.length ?? 0) > MOST_KEPT_READS) kept = null;
     if (part && left >= 0) return part.done ? null : part.value;
     broken.abort((part ? "too-large" : "incomplete") satisfies BodyFault);
     return stall();
@@ -191,12 +222,18 @@ export function counted(
     broken: broken.signal,
     length,
     movedAt: () => movedAt,
+    progress,
   };
   return payload;
 }
 
 function stall(): Promise<never> {
   return new Promise(() => undefined);
+}
+
+/** Whether an unfinished upload has been slow for so long that a cluster may have given up on its client. */
+export function isLagging({ bytes }: UploadProgress, tookMs: DurationMs): boolean {
+  return tookMs > LEAST_PATIENCE_MS + (bytes / LEAST_BYTES_PER_SECOND) * 1_000;
 }
 
 /** Whether a delay or a broken connection may be the fault of the client's upload. */

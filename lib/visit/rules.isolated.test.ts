@@ -93,7 +93,6 @@ function sourceOf(scene: Scene, visit: Visit, reports: string[]): VisitSource {
     reportUnreachable: () => undefined,
     reportTrouble: () => undefined,
     countBroken: () => void reports.push("broken"),
-    givesSamples: true,
     watchesReads: true,
     hasRoomForSample: () => true,
     sample: () => void reports.push("sample"),

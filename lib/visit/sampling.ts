@@ -1,14 +1,14 @@
 /** Follows some attempts to their end, and reports them to the hubs. */
 import { isNodeEndpoint } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
-import type { DurationMs } from "../../hub-core/base/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { LATE_MS, type Sample, SLOW_FACTOR, WAITING_MARKS_MS } from "../../hub-core/services/traffic/samples.ts";
 import type { Ended } from "../proxy/attempt.ts";
 import type { Target } from "../proxy/candidates.ts";
 import { endingOf, hasFiniteBody, isFailure, isFromCache, statusOf } from "../proxy/ending.ts";
 import type { Observer } from "../proxy/failover.ts";
 import { keyOf } from "../proxy/outliers.ts";
-import { mayAwaitClient, mayBeIdle, type Payload } from "../proxy/payload.ts";
+import { isLagging, mayAwaitClient, mayBeIdle, type Payload, type UploadProgress } from "../proxy/payload.ts";
 import { type Answer, type BodyEnd, STALL_MS } from "../proxy/transport.ts";
 import { sleep } from "../waits.ts";
 import { stickyKeyOf } from "./affinity.ts";
@@ -27,6 +27,8 @@ interface Followed {
   readonly target: Target;
   readonly base: Omit<Sample, "result" | "ms">;
   readonly payload: Payload;
+  /** Set for a streamed upload. Its time belongs to the visitor, so the sample's time begins with its last byte. */
+  readonly upload: UploadProgress | undefined;
   /** Lets the Worker end. */
   release?: () => void;
   clock?: ReturnType<typeof setTimeout>;
@@ -57,10 +59,9 @@ export class Sampling implements Observer {
     const health = this.#health;
     const { sampler } = health;
     this.#attempts += 1;
-    // The duration and the failure of a large upload may be the visitor's.
-    if (payload.kind === "stream" && !payload.grpc) return false;
-    if (!health.givesSamples || !health.hasRoomForSample()) return false;
-    const visitor = stickyKeyOf(this.#visit);
+    if (!health.watchesReads || !health.hasRoomForSample()) return false;
+    const client = stickyKeyOf(this.#visit);
+    const visitor = health.stickyKey ?? client;
     if (!sampler.takes(target.cluster_id, visitor, now)) return false;
     if (!mayEject && !health.hasCanary()) return false;
     const { method, path, headers } = this.#visit;
@@ -72,12 +73,15 @@ export class Sampling implements Observer {
       cluster: target.cluster_id,
       endpoint: hash32(target.url),
       visitor: hash32(visitor) >>> VISITOR_SHIFT,
+      ...(visitor !== client && { client: hash32(client) >>> VISITOR_SHIFT }),
+      ...health.restriction,
       page: hash32(path),
       kind: kindOf(this.#visit),
       isDocument: method === "GET" && (headers.get("accept")?.startsWith("text/html,application/xhtml") ?? false),
       isRepeat: this.#attempts > 1,
     };
-    const followed: Followed = { target, base, payload };
+    const upload = payload.kind === "stream" && !payload.grpc ? payload.progress : undefined;
+    const followed: Followed = { target, base, payload, upload };
     // A Worker would end with a visitor who leaves before the first mark, and nobody would learn that the request hangs.
     health.keep(new Promise<void>((resolve) => (followed.release = resolve)));
     const wait = (mark: number, waitedMs: DurationMs): void => {
@@ -86,13 +90,17 @@ export class Sampling implements Observer {
       followed.clock = setTimeout(() => {
         wait(mark + 1, ms);
         if (ms >= WAITING_MARKS_MS[1]) followed.release?.();
-        if (mayAwaitClient(payload)) return;
+        if (awaitsVisitor(followed)) return;
         this.#report(followed, "waiting", ms);
         // Cloudflare ends a request silently if its visitor leaves, so an overdue one is reported now.
         health.reportTrouble();
       }, ms - waitedMs);
     };
-    wait(0, 0);
+    const awaitLastByte = (): void => {
+      if (upload?.endedAt === null) followed.clock = setTimeout(awaitLastByte, LATE_MS);
+      else wait(0, waitedMsOf(followed));
+    };
+    awaitLastByte();
     if (health.endpoints.isTelling(base.kind)) sampler.noteRequest(target);
     this.#followed ??= [];
     this.#followed.push(followed);
@@ -102,14 +110,14 @@ export class Sampling implements Observer {
   headed(target: Target, { ending, answer }: Ended<Answer>): void {
     const followed = this.#stop(target);
     if (!followed) return;
-    const ms = Math.max(0, Date.now() - followed.base.at);
+    const ms = waitedMsOf(followed);
     // The fault may lie between two servers, and an ejection would end the sessions at all of them. The node's own check
     // sees an application that refuses connections. This sample replaces an overdue one, and counts as nothing.
     if (ending === "unsent" && isNodeEndpoint(target.url))
       return this.#health.sample({ ...followed.base, result: "waiting", ms: 0 }, false);
     // A hedge that has lost was cancelled before its time could say anything.
     if (ending === "late" && followed.base.isRepeat && ms < LATE_MS) return;
-    if (answer ? isFromCache(answer) : ending !== "unsent" && mayAwaitClient(followed.payload)) return;
+    if ((answer && isFromCache(answer)) || mayBeVisitorsFault(followed, { ending, answer })) return;
     const result = this.#resultOf({ ending, answer });
     // A trial's longer wait would pass for the usual time of a long poll.
     if (ending === "late" && ms < WAITING_MARKS_MS[this.trial ? 1 : 0])
@@ -129,9 +137,11 @@ export class Sampling implements Observer {
   ended(target: Target, end: BodyEnd): void {
     const followed = this.#stop(target);
     if (!followed?.head || end === "left") return;
+    // The response may depend on the rest of the upload.
+    if (end !== "complete" && followed.upload?.endedAt === null) return;
     const { ms, answer } = followed.head;
     if (end === "abandoned") {
-      const waitedMs = Math.max(0, Date.now() - followed.base.at);
+      const waitedMs = waitedMsOf(followed);
       if (waitedMs < WAITING_MARKS_MS[1]) this.#report(followed, "unanswered", waitedMs);
     }
     // Without a length, a pause may belong to a stream.
@@ -173,10 +183,11 @@ export class Sampling implements Observer {
     return isTurnedAway || statusOf(answer, end) >= 400 ? "refused" : "served";
   }
 
-  #report({ base, target, payload }: Followed, result: Sample["result"], ms: DurationMs, mayAlarm = true): void {
-    if ((result === "waiting" || result === "unanswered") && mayBeIdle(payload)) return;
+  #report(followed: Followed, result: Sample["result"], ms: DurationMs, mayAlarm = true): void {
+    const { base, target, payload, upload } = followed;
+    if ((result === "waiting" || result === "unanswered") && !upload && mayBeIdle(payload)) return;
     const now = Date.now();
-    const sample = { ...base, result, ms };
+    const sample = { ...base, at: startOf(followed), result, ms };
     const { endpoints, sampler } = this.#health;
     const state = endpoints.cautionOf(target, now)?.state;
     const isTrial = state === "ejected" || this.trial !== null;
@@ -202,5 +213,29 @@ export class Sampling implements Observer {
   }
 }
 
-/** The remaining 16 bits tell visitors apart, but cannot be traced back to an address. */
+/** The time from which the endpoint alone has kept the visitor waiting. */
+function startOf({ base, upload }: Followed): Millis {
+  return upload ? Math.max(base.at, upload.endedAt ?? Date.now()) : base.at;
+}
+
+function waitedMsOf(followed: Followed): DurationMs {
+  return Math.max(0, Date.now() - startOf(followed));
+}
+
+function awaitsVisitor({ payload, upload }: Followed): boolean {
+  return upload ? upload.endedAt === null : mayAwaitClient(payload);
+}
+
+/** Whether the visitor may have caused this ending, by a body that was slow or incomplete. */
+function mayBeVisitorsFault(followed: Followed, { ending, answer }: Ended<Answer>): boolean {
+  const { base, payload, upload } = followed;
+  if (ending === "unsent") return false;
+  if (!upload) return !answer && awaitsVisitor(followed);
+  if (payload.kind === "stream" && payload.broken?.aborted) return true;
+  if (upload.endedAt === null) return !answer || isLagging(upload, Date.now() - base.at);
+  // The end of the body may still have been on its way.
+  return ending === "abandoned" && waitedMsOf(followed) < WAITING_MARKS_MS[0];
+}
+
+/** The remaining 16 bits tell visitors apart, but cannot be traced back to an address or a sticky key. */
 const VISITOR_SHIFT = 16;

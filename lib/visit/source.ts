@@ -94,9 +94,11 @@ export interface HealthSource {
   reportTrouble(): void;
   /** Corrects the traffic figures, because the body of a response has failed. */
   countBroken(cluster: ClusterId): void;
-  /** False if the request says nothing about an endpoint, because its caller has picked it. */
-  readonly givesSamples: boolean;
-  /** False at an edge that has no findings from a hub, which could stop the hedges of an overload. */
+  /** The key that the caller has given. All visits with it go to one cluster, so they count as those of one visitor. */
+  readonly stickyKey?: string | undefined;
+  /** What the visit's filter means for its samples. Undefined without a filter. */
+  readonly restriction?: Pick<Sample, "filter" | "isSteered"> | undefined;
+  /** False at an edge that has no findings from a hub. No hub may then judge samples, or stop the hedges of an overload. */
   readonly watchesReads: boolean;
   hasRoomForSample(): boolean;
   /** An urgent sample is worth a call to the hubs before one is due. */

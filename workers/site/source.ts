@@ -19,7 +19,6 @@ import type { SiteVisit } from "./visit.ts";
 
 export class SiteSource implements VisitSource, HealthSource {
   readonly health: HealthSource = this;
-  readonly givesSamples = true;
   readonly watchesReads = true;
   readonly trail: Trail;
   readonly stats: Service;

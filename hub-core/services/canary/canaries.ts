@@ -147,7 +147,7 @@ export class Canaries {
       if (entry?.run.state !== "running") continue;
       for (const sample of ofService) {
         const cluster = this.#o.catalog.cluster(sample.cluster);
-        const side = cluster && isCurrent(sample, now) ? sideOf(entry.run, cluster) : null;
+        const side = cluster && !sample.isSteered && isCurrent(sample, now) ? sideOf(entry.run, cluster) : null;
         if (side) entry.visitors.add(side, sample);
       }
       entry.visitors.closePeriod();

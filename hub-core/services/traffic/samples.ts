@@ -1,5 +1,6 @@
 /** Single attempts, from which hubs judge endpoints and versions. They hold hashes instead of paths and addresses. */
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
+import type { VisitorFilter } from "../serving/visitor-filter.ts";
 
 /**
  * - `served`: the response began with a status below 400, and its body did not fail.
@@ -21,9 +22,16 @@ export interface EndpointName {
 
 export interface Sample extends EndpointName {
   readonly id: number;
-  /** The start of the attempt. */
+  /** The start of the attempt. For a streamed upload it is the time of the last byte. */
   readonly at: Millis;
+  /** The hash of the sticky key, or else of the address and the browser. */
   readonly visitor: number;
+  /** The hash of the address and the browser, if `visitor` is that of a sticky key, which many people may share. */
+  readonly client?: number | undefined;
+  /** Only the clusters that it allows could have served the visit. Absent if the visit had none. */
+  readonly filter?: VisitorFilter | undefined;
+  /** The filter allows only one version of a running canary. */
+  readonly isSteered?: boolean | undefined;
   readonly page: number;
   /** Equal for requests that the same code probably handles, such as `GET /item/1` and `GET /item/2`. */
   readonly kind: number;

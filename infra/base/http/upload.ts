@@ -1,7 +1,14 @@
 /** Gives the body of a client's request to the pipeline. */
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { isSafe } from "../../../lib/proxy/decisions.ts";
-import { type BodyFault, MOST_KEPT_BYTES, NO_BODY, type Payload, type Upload } from "../../../lib/proxy/payload.ts";
+import {
+  type BodyFault,
+  MOST_KEPT_BYTES,
+  NO_BODY,
+  type Payload,
+  type Upload,
+  type UploadProgress,
+} from "../../../lib/proxy/payload.ts";
 import { Body } from "./body.ts";
 import { grpcCallOf } from "./grpc-call.ts";
 import { HeaderList } from "./header-list.ts";
@@ -53,16 +60,21 @@ async function payloadOf(
     stream.fail(new Error(`the upload is ${fault}`));
   };
   let movedAt = now();
+  const progress: UploadProgress = { bytes: 0, endedAt: null };
   body.pipe({
     write(bytes) {
       movedAt = now();
+      progress.bytes = body.bytes;
       if (body.bytes > maxBytes) fail("too-large");
       else stream.push(bytes);
       return !stream.isPaused;
     },
-    end: (trailers) => stream.end(trailers),
+    end(trailers) {
+      progress.endedAt = Date.now();
+      stream.end(trailers);
+    },
     fail: () => fail("incomplete"),
   });
   const grpc = isGrpc(headers) ? grpcCallOf(incoming, stream, now) : undefined;
-  return { kind: "stream", stream, grpc, broken: broken.signal, length, movedAt: () => movedAt };
+  return { kind: "stream", stream, grpc, broken: broken.signal, length, movedAt: () => movedAt, progress };
 }

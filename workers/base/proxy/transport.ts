@@ -91,7 +91,7 @@ export class FetchTransport implements Transport<Response> {
     if (payload.kind === "stream" && hasNext && getsStatuses) await this.#expectConnection(target, signal);
     if (fence && !(await fence.mayLeave())) throw new Unsent();
     fence?.stamp(headers);
-    const [body, length] = contentOf(payload);
+    const [body, length] = contentOf(payload, isFollowed);
     // A tunnel is reached through a service binding, which passes the headers unchanged and adds no `content-length`.
     if (length !== null && isTunnelled) headers.set("content-length", String(length));
     const plain = { method, headers, body, signal, redirect: "manual" } as const;
@@ -173,10 +173,10 @@ export class FetchTransport implements Transport<Response> {
   }
 }
 
-function contentOf(payload: Payload): [body: BodyInit | null, length: number | null] {
+function contentOf(payload: Payload, isFollowed: boolean | undefined): [body: BodyInit | null, length: number | null] {
   if (payload.kind === "none") return [null, null];
   if (payload.kind === "kept") return [payload.bytes, payload.bytes.byteLength];
-  return [payload.stream as ReadableStream, payload.length];
+  return [(isFollowed && payload.watched?.()) || (payload.stream as ReadableStream), payload.length];
 }
 
 function isUnsent(sent: Promise<Response>): Promise<boolean> {
