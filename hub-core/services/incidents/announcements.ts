@@ -2,10 +2,15 @@
 
 import type { Announcement } from "../../base/machine/announcement.ts";
 import { visibleTo } from "./answers.ts";
-import { hurtsVisitors, sizeOf, subjectOf } from "./faults.ts";
+import { hurtsVisitors, isOutage, subjectOf } from "./faults.ts";
+import { beganTogether } from "./grouping.ts";
 import type { Incident } from "./ledger.ts";
-import type { IncidentReport } from "./records.ts";
-import { causeOf, impactOf, resolutionOf, severityOf, summaryOf } from "./wording.ts";
+import { lastClusterOf } from "./lost-clusters.ts";
+import type { Fault, IncidentReport } from "./records.ts";
+import { causeOf, impactOf, isStranded, resolutionOf, severityOf, summaryOf } from "./wording.ts";
+
+/** The degrees of harm to visitors. */
+const HARM = { none: 0, errors: 1, outage: 2 } as const;
 
 export function announcementsOf(incident: Incident, before: IncidentReport | null): Announcement[] {
   const { id, report: whole } = incident;
@@ -34,24 +39,60 @@ export function announcementsOf(incident: Incident, before: IncidentReport | nul
         { ...announcement, phase: "ended", severity: earlier?.faults.some(hurtsVisitors) ? "critical" : severity },
       ];
     if (!earlier) return [{ ...announcement, phase: "opened" }];
-    // The first harm has the same id on both sides of a partition. Later changes are told apart by their revision.
-    const again = { ...announcement, ...(earlier.faults.some(hurtsVisitors) && { round: report.revision }) };
-    if (severity !== severityOf(earlier)) {
-      if (severity === "critical") return [{ ...again, phase: "worsened" }];
-      const faults = report.faults.filter(({ end }) => !end);
-      const summary = faults.length > 0 && `No longer critical: ${summaryOf({ ...report, faults })}`;
-      return summary ? [{ ...again, phase: "notice", summary }] : [];
-    }
-    const { kind } = causeOf(earlier);
-    // The last message may name a cluster as the remaining one that has failed since.
-    const hasGrown = report.faults.length > earlier.faults.length;
-    const isOfClusters = cause.kind === "errors" || (cause.kind === "cluster" && kind === "cluster");
-    if (hasGrown && isOfClusters && announcement.impact !== impactOf(earlier, tally))
-      return [{ ...(cause.kind === "cluster" ? { ...announcement, round: report.revision } : again), phase: "notice" }];
-    // Each endpoint that loses its visitors is named, also if it has joined the incident of another.
-    if (cause.kind === "endpoint" && kind === "endpoint" && sizeOf(report.faults) > sizeOf(earlier.faults))
-      return [{ ...announcement, round: report.revision, phase: "notice" }];
-    const hasSpread = cause.kind !== kind && (cause.kind === "region" || kind === "endpoint");
-    return hasSpread ? [{ ...announcement, phase: "notice" }] : [];
+    const update = updateOf(report, earlier);
+    return update ? [{ ...announcement, ...update }] : [];
   });
+}
+
+/** Returns null unless the revision changes what the receivers have to do (INC-6). */
+function updateOf(
+  report: IncidentReport,
+  earlier: IncidentReport,
+): (Pick<Announcement, "phase"> & Partial<Announcement>) | null {
+  const round = report.revision;
+  const lasting = report.faults.filter(({ end }) => !end);
+  const wasCritical = severityOf(earlier) === "critical";
+  const hadOutage = earlier.faults.some(isOutage);
+  // Errors come and go while visitors move away from a fault, so only the end of an outage is announced.
+  if (hadOutage && wasCritical && severityOf(report) === "warning") {
+    const summary = lasting.length > 0 && `No longer critical: ${summaryOf({ ...report, faults: lasting })}`;
+    return summary ? { phase: "notice", round, summary } : null;
+  }
+  const announced = hadOutage && !wasCritical ? HARM.none : harmOf(earlier, earlier.faults);
+  const harm = harmOf(report, lasting);
+  if (harm > announced) {
+    // The first harm has the same id on both sides of a partition.
+    if (!earlier.faults.some(hurtsVisitors)) return { phase: "worsened" };
+    // A report does not remember that no cluster could take over. The fixed round announces that only once.
+    return { phase: "worsened", round: announced === HARM.none || lasting.some(isOutage) ? round : 1 };
+  }
+  if (hasFurtherOutage(report, earlier)) return { phase: "worsened", round };
+  // The last message has named the clusters of other regions as the remedy.
+  if (!wasCritical && becomesSeveral(report, earlier, ({ clusterId, region }) => clusterId && region))
+    return { phase: harm > HARM.none ? "worsened" : "notice", round };
+  return causeOf(report).kind === "region" && causeOf(earlier).kind !== "region" ? { phase: "notice" } : null;
+}
+
+function harmOf(report: IncidentReport, faults: readonly Fault[]): number {
+  if (faults.some(isOutage) || isStranded(report)) return HARM.outage;
+  return faults.some(hurtsVisitors) ? HARM.errors : HARM.none;
+}
+
+/** True if a further service is down, and the fault that was announced may not be the reason. */
+function hasFurtherOutage(report: IncidentReport, earlier: IncidentReport): boolean {
+  const known = earlier.faults.filter(({ kind }) => kind === "service");
+  const isLater = (fault: Fault): boolean =>
+    fault.kind === "service" && !fault.end && !known.some((each) => beganTogether(each, fault));
+  // A full report may only have made room for the fault.
+  if (known.length === 0 || earlier.unlisted > 0) return false;
+  return (
+    report.faults.some(isLater) ||
+    becomesSeveral(report, earlier, (fault) => fault.kind === "service" && lastClusterOf(fault))
+  );
+}
+
+/** True in the one revision in which the faults get a second value, so that further ones cause no message. */
+function becomesSeveral(report: IncidentReport, earlier: IncidentReport, valueIn: (fault: Fault) => unknown): boolean {
+  const count = ({ faults }: IncidentReport): number => new Set(faults.map(valueIn).filter(Boolean)).size;
+  return count(earlier) === 1 && count(report) > 1;
 }

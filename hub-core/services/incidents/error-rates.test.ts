@@ -164,3 +164,26 @@ test("INC-3: clusters that have left with a failed request do not keep new ones 
   for (let i = 0; i < 3; i++) traffic.report(4, 4);
   expect([traffic.rates.size, traffic.alarms]).toEqual([MAX_SERIES, 1]);
 });
+
+test.each([
+  ["its peer fails as often", { service: "web", clusterId: "peer", failed: 6 }, null],
+  ["its other service is well", { service: "api", clusterId: "c", failed: 0 }, null],
+  ["its peer is well", { service: "web", clusterId: "peer", failed: 0 }, "c"],
+  ["its other service fails too", { service: "api", clusterId: "c", failed: 6 }, "c"],
+])("INC-3: whether an alarm names a cluster that fails some requests, if %s", (_, other, named) => {
+  const traffic = new Traffic();
+  for (let second = 0; second < 15; second++) {
+    traffic.report(20, 6);
+    traffic.rates.count([{ namespace: "default", requests: 20, failovers: 0, ...other }], traffic.now);
+  }
+  const alarms = traffic.rates.review(traffic.now).filter(({ service }) => service === "web");
+  expect(alarms.map(({ clusterId }) => clusterId)).toEqual([named]);
+});
+
+test("INC-3: a cluster that fails all requests is named, although its first reports began before the fault", () => {
+  const traffic = new Traffic();
+  for (const failed of [10, 20]) traffic.report(50, failed);
+  expect([traffic.rates.isRaised, traffic.alarms]).toEqual([true, 0]);
+  for (const _ of [1, 2]) traffic.report(50, 50);
+  expect(traffic.rates.review(traffic.now)).toMatchObject([{ clusterId: "c" }]);
+});

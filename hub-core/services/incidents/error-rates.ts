@@ -3,6 +3,7 @@
  * It uses the CUSUM test (Page 1954, "Continuous inspection schemes"): each request adds its log-likelihood ratio of
  * "raised error rate" against "usual error rate" to a score that never falls below zero.
  */
+import { BoundedMap } from "../../base/bounded-map.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Drops } from "../../base/telemetry/drops.ts";
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
@@ -29,6 +30,8 @@ type Source = Pick<Counted, "namespace" | "service" | "clusterId">;
 
 type Run = Pick<ErrorAlarm, "since" | "requests" | "failed">;
 
+type Counts = Pick<Counted, "requests" | "failed">;
+
 interface Series {
   readonly source: Source;
   score: number;
@@ -40,7 +43,13 @@ interface Series {
   streak: Run;
   /** The requests outside of alarms. Older ones are weighted down. */
   usual: { requests: number; failed: number };
+  /** The totals of the service and of the cluster before the run, and the requests of the series since then. */
+  before: { readonly service: Counts; readonly cluster: Counts; own: Counts };
+  /** The requests of the latest reports in which nearly all failed. */
+  inARow: number;
   alarm: ErrorAlarm | null;
+  /** The alarm is kept back until this time, unless the errors prove to be its cluster's own. Null once it is published. */
+  undecidedUntil: Millis | null;
   /** The time at which the alarm ends, unless there are further errors. */
   clearAt: Millis;
   mutedUntil: Millis;
@@ -82,6 +91,12 @@ const IDLE = { afterMs: IDLE_MS, leastServed: 10 };
 const MUTE_MS: DurationMs = 10_000;
 /** At the limit, a series without recent errors makes room, or else the oldest one without an alarm. */
 export const MAX_SERIES = 2_048;
+/**
+ * A route that fails everywhere raises an alarm at the busiest cluster first. A cluster is therefore named only if nearly
+ * all its requests fail, if its peers would have had `expected` failures at its rate and had few, or if its other services
+ * fail too. Reports that began before the fault hide that at first.
+ */
+const BLAME = { nearlyAll: 0.9, inARow: 12, expected: 8, few: 0.25, withinMs: 10_000 };
 const NO_REQUESTS: Run = { since: 0, requests: 0, failed: 0 };
 
 export class ErrorRates {
@@ -90,6 +105,8 @@ export class ErrorRates {
   readonly #serving: () => Serving;
   readonly #series = new Map<string, Series>();
   readonly #raised = new Set<Series>();
+  /** All requests of each service, and of each cluster. */
+  readonly #totals = new BoundedMap<string, Counts>(2 * MAX_SERIES);
   #idleAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(catalog: CatalogView, serving: () => Serving, drops?: Drops) {
@@ -110,18 +127,27 @@ export class ErrorRates {
   restore(alarms: readonly ErrorAlarm[], now: Millis): void {
     for (const alarm of alarms) {
       const series = this.#seriesOf(alarm);
-      if (series) this.#raise(series, alarm, now);
+      if (!series) continue;
+      this.#raise(series, alarm, now);
+      series.undecidedUntil = null;
     }
   }
 
-  /** Returns true if the rows have raised an alarm. */
+  /** Returns true if the rows have raised an alarm, or have shown whose errors they are. */
   count(rows: readonly Counted[], now: Millis): boolean {
     const before = this.#raised.size;
     for (const row of withUnanswered(rows)) {
       const series = row.failed > 0 || row.clusterId !== null ? this.#seriesOf(row) : this.#series.get(keyOf(row));
       if (series) this.#add(series, row, now);
     }
+    for (const row of rows.filter(({ clusterId }) => clusterId !== null))
+      for (const key of totalKeysOf(row)) this.#totals.renew(key, plus(this.#total(key), row));
+    let isDecided = false;
     for (const series of this.#raised) {
+      if (series.undecidedUntil !== null && this.#isToBlame(series)) {
+        series.undecidedUntil = null;
+        isDecided = true;
+      }
       const { source, idle } = series;
       for (const { namespace, service, clusterId, requests, failed } of rows)
         if (namespace === source.namespace && service === source.service && clusterId !== source.clusterId)
@@ -129,12 +155,12 @@ export class ErrorRates {
       if (idle.served >= IDLE.leastServed && now - idle.since >= IDLE.afterMs)
         series.clearAt = Math.min(series.clearAt, now);
     }
-    return this.#raised.size > before;
+    return isDecided || this.#raised.size > before;
   }
 
   nextDeadline(): Millis {
     let next = this.#idleAt;
-    for (const { clearAt } of this.#raised) next = Math.min(next, clearAt);
+    for (const { clearAt, undecidedUntil } of this.#raised) next = Math.min(next, clearAt, undecidedUntil ?? next);
     return next;
   }
 
@@ -160,6 +186,8 @@ export class ErrorRates {
   /** Ends the alarms that are over, and returns the others. */
   review(now: Millis): ErrorAlarm[] {
     for (const series of this.#raised) {
+      if (series.alarm && series.undecidedUntil !== null && series.undecidedUntil <= now)
+        Object.assign(series, { alarm: { ...series.alarm, clusterId: null }, undecidedUntil: null });
       if (series.clearAt > now && this.#isUnexplained(series, now)) continue;
       Object.assign(series, {
         score: 0,
@@ -169,7 +197,22 @@ export class ErrorRates {
       });
       this.#raised.delete(series);
     }
-    return [...this.#raised].flatMap(({ alarm }) => alarm ?? []);
+    const alarms = [...this.#raised].flatMap(({ alarm, undecidedUntil }) => (undecidedUntil === null && alarm) || []);
+    return [...Map.groupBy(alarms, keyOf).values()].flatMap(([first]) => first ?? []);
+  }
+
+  #total(key: string): Counts {
+    return this.#totals.get(key) ?? NO_REQUESTS;
+  }
+
+  #isToBlame({ source, inARow, before: { service, cluster, own } }: Series): boolean {
+    if (source.clusterId === null || failsAll(own) || inARow >= BLAME.inARow) return true;
+    const [ofService, ofCluster] = totalKeysOf(source);
+    const peers = minus(this.#total(ofService), plus(service, own));
+    const neighbours = minus(this.#total(ofCluster), plus(cluster, own));
+    const rate = own.failed / own.requests;
+    if (rate * peers.requests >= BLAME.expected && peers.failed < BLAME.few * rate * peers.requests) return true;
+    return neighbours.failed >= STREAK && neighbours.failed >= BLAME.few * rate * neighbours.requests;
   }
 
   #isUnexplained({ source, callerFailedAt }: Series, now: Millis): boolean {
@@ -188,6 +231,12 @@ export class ErrorRates {
     const usualRate = usual.failed / usual.requests;
     const unbounded = score + evidenceOf(requests, failed, usualRate);
     series.run = run;
+    if (score === 0 && failed > 0) {
+      const [service, cluster] = totalKeysOf(series.source);
+      series.before = { service: this.#total(service), cluster: this.#total(cluster), own: NO_REQUESTS };
+    }
+    series.before.own = plus(series.before.own, report);
+    series.inARow = failsAll(report) ? series.inARow + requests : 0;
     series.isUsual = (score === 0 || series.isUsual) && unbounded < THRESHOLD;
     if (failed === requests && streak.failed > 0) series.streak = extended(streak, report);
     else series.streak = requests * usualRate < 1 ? report : NO_REQUESTS;
@@ -214,6 +263,7 @@ export class ErrorRates {
   #raise(series: Series, run: Run, now: Millis): void {
     if (this.#raised.size === MAX_ERROR_ALARMS) return this.#drops?.dropped("alarms");
     Object.assign(series, { score: THRESHOLD, alarm: { ...series.source, ...run }, clearAt: now + QUIET_MS });
+    series.undecidedUntil = now + BLAME.withinMs;
     series.relief = reliefAfter(run, now);
     series.idle = { since: now, served: 0 };
     series.gapMs = (now - run.since) / run.requests;
@@ -233,7 +283,10 @@ export class ErrorRates {
         isUsual: true,
         streak: run,
         usual,
+        before: { service: run, cluster: run, own: run },
+        inARow: 0,
         alarm: null,
+        undecidedUntil: null,
         clearAt: 0,
         mutedUntil: 0,
         relief: { at: 0, successes: 0 },
@@ -256,6 +309,22 @@ export class ErrorRates {
 
 export function keyOf({ namespace, service, clusterId }: Source): string {
   return `${namespace}/${service}/${clusterId ?? ""}`;
+}
+
+function totalKeysOf(source: Source): [service: string, cluster: string] {
+  return [keyOf({ ...source, clusterId: null }), keyOf({ ...source, service: "" })];
+}
+
+function failsAll({ requests, failed }: Counts): boolean {
+  return failed >= BLAME.nearlyAll * requests;
+}
+
+function plus(a: Counts, b: Counts): Counts {
+  return { requests: a.requests + b.requests, failed: a.failed + b.failed };
+}
+
+function minus(a: Counts, b: Counts): Counts {
+  return { requests: a.requests - b.requests, failed: a.failed - b.failed };
 }
 
 function reliefAfter({ requests, failed }: Run, now: Millis): Series["relief"] {

@@ -133,12 +133,22 @@ function withRemaining(
           : hold !== "stopped" && !withheld.has(id),
       );
   // Judging every cluster of every service would stop a hub with a full catalog for a second.
-  let remaining: string[] = [];
-  for (const cluster of serving.catalog.clustersOffering(name)) {
-    const id = cluster.record.clusterId;
-    const last = remaining[MOST_REMAINING - 1];
-    if ((last === undefined || id < last) && remains(cluster)) remaining = firstOf([...remaining, id]);
-  }
+  const firstAmong = (clusters: readonly ClusterView[] = []): string[] => {
+    let first: string[] = [];
+    for (const cluster of clusters) {
+      const id = cluster.record.clusterId;
+      const last = first[MOST_REMAINING - 1];
+      if ((last === undefined || id < last) && remains(cluster)) first = firstOf([...first, id]);
+    }
+    return first;
+  };
+  // The fault may have reached the neighbours too, and no message would say so.
+  const regions = new Set(faults.map(({ region }) => region));
+  const { near, far } = Object.groupBy(serving.catalog.clustersOffering(name), ({ record }) =>
+    regions.has(record.region) ? "near" : "far",
+  );
+  let remaining = firstAmong(far);
+  if (remaining.length === 0) remaining = firstAmong(near);
   if (remaining.length === 0) {
     // A cluster in its window may be the last resort.
     const lastResorts = serversOf(serving, namespace, name).filter(

@@ -1,6 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { Applier, answerOf, declaration, service } from "../../apply/sites.test-helper.ts";
 import type { Caller } from "../../base/caller.ts";
+import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import { hash32 } from "../../base/random.ts";
 import type { HubId } from "../../base/types.ts";
 import { MAX_RECORD_BYTES } from "../../catalog/registry/limits.ts";
@@ -14,6 +15,7 @@ import { Servers, THREE_SERVERS } from "../../hub/servers.test-helper.ts";
 import type { OutsideResult } from "../../sites/outside/check.ts";
 import type { Site } from "../declaration/declaration.ts";
 import type { SickEndpointAnswer } from "../passive-health/answers.ts";
+import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import { addResponse, noFigures } from "../traffic/figures.ts";
 import { RECENT_MS } from "../traffic/recent-visits.ts";
 import { MAX_VISITED } from "../traffic/records.ts";
@@ -170,14 +172,14 @@ test("INC-3, INC-5, INC-9: errors are an incident of their own beside a dead clu
   lab.dead.add("web-south");
   lab.world.run(3_000);
   lab.serve(3, "west", { "web-west": 5, "web-east": 0 });
-  lab.serve(2, "south", { "web-west": 5 });
+  lab.serve(2, "south", { "web-west": 10 });
   lab.world.run(3_000);
   const [errors, dead] = lab.list();
   expect([faultsOf(errors), faultsOf(dead)]).toEqual([["errors web"], ["cluster web-south"]]);
   expect(errors).toMatchObject({
     severity: "critical",
     visitors_affected: true,
-    traffic: { requests: 80, failed: 25 },
+    traffic: { requests: 80, failed: 35 },
   });
   expect(errors?.traffic.clusters.map(({ requests }) => requests)).toEqual([50, 30]);
   expect(errors?.faults[0]?.seen.map(({ hub_id }) => hub_id)).toEqual(["west", "south"]);
@@ -186,7 +188,7 @@ test("INC-3, INC-5, INC-9: errors are an incident of their own beside a dead clu
   lab.world.run(3_000);
   expect(lab.texts.slice(1)).toEqual([
     "Errors of the service web rose at cluster web-west (at least 10 of 20 counted requests failed). Some visitors of web get errors.",
-    "The errors of the service web ended after 8 s, when cluster web-west was drained. At least 25 of 80 counted requests failed. Slow responses and visitors who could not reach MPREG are not counted as failures.",
+    "The errors of the service web ended after 8 s, when cluster web-west was drained. At least 35 of 80 counted requests failed. Slow responses and visitors who could not reach MPREG are not counted as failures.",
   ]);
 });
 
@@ -208,8 +210,8 @@ test("INC-13, PASSIVE-6: errors at both copies are announced as an outage, which
   const both = "at clusters web-east and web-west (web-east: at least 6 of 6 counted requests failed).";
   expect(lab.texts.slice(1)).toEqual([
     `Errors of the service web rose ${both} Visitors of web get errors, and no other cluster can take over.`,
-    `Service web went down, with errors ${both} Visitors of web get errors, because no healthy cluster is left to serve them.`,
   ]);
+  expect(lab.list()).toMatchObject([{ summary: `Service web went down, with errors ${both}` }]);
   lab.visit(80, "east", { "web-east": "served" });
   expect([lab.state, lab.list()]).toMatchObject(["up", [{ state: "ended" }]]);
 });
@@ -256,8 +258,9 @@ test("INC-5: the warning about an ejected copy becomes critical when the other c
   expect(lab.list()).toMatchObject([{ kind: "endpoint", visitors_affected: false }]);
   lab.visit(30, "east", { "web-west": "failed" });
   expect(lab.list()).toMatchObject([{ severity: "critical", visitors_affected: true }]);
-  expect(lab.messages.map(({ type }) => type)).toEqual(["incident.opened", "incident.worsened", "notice"]);
-  expect(lab.texts[2]).toMatch(/^Service web went down, with errors at clusters web-west and web-east /);
+  expect(lab.messages.map(({ type }) => type)).toEqual(["incident.opened", "incident.worsened"]);
+  expect(lab.texts[1]).toMatch(/no other cluster can take over\.$/);
+  expect(lab.list()[0]?.summary).toMatch(/^Service web went down, with errors at clusters web-west and web-east /);
 });
 
 test("PASSIVE-6, INC-14: pages that hang stay critical while another hub sees them, and without visitors", () => {
@@ -300,7 +303,7 @@ test("INC-14: an incident about errors ends while a service of the same name fai
 test("INC-3: a hub that returns with an old alarm opens no second incident, but new errors do", () => {
   const lab = new Lab();
   const errors = () => lab.list().filter(({ kind }) => kind === "errors");
-  lab.serve(3, "east", { "web-west": 5 });
+  lab.serve(3, "east", { "web-west": 10 });
   lab.world.kill("east");
   lab.world.run(70_000);
   expect(errors()).toMatchObject([{ state: "open" }]);
@@ -311,7 +314,7 @@ test("INC-3: a hub that returns with an old alarm opens no second incident, but 
     { kind: "region", state: "ended", severity: "warning" },
     { kind: "errors", state: "ended" },
   ]);
-  lab.serve(4, "east", { "web-west": 5 });
+  lab.serve(4, "east", { "web-west": 10 });
   expect(errors()).toMatchObject([{ state: "open" }, { state: "ended" }]);
 });
 
@@ -627,13 +630,14 @@ test("INC-13: a sick endpoint is critical while it keeps its visitors, and a war
   const sick = vi.spyOn(passiveHealth, "sick", "get");
   const name = { namespace: "default", service: "web", clusterId: "web-west", url: "https://web-west.example" };
   const verdict = { ...name, since: lab.world.now, hubId: "west", detail: "7 requests hung" };
-  for (const states of [[false], [true], []]) {
+  const impacts = [[false], [true], []].map((states) => {
     sick.mockReturnValue(states.map((isEjected) => ({ ...verdict, isEjected })));
     lab.world.run(4_000);
-  }
+    return `${lab.list()[0]?.severity}: ${lab.list()[0]?.impact}`;
+  });
+  expect(impacts[1]).toBe("warning: Visitors of web can be served by web-east.");
   expect(lab.texts).toEqual([
     expect.stringMatching(/at cluster web-west \(7 requests hung.* Some visitors of web get errors\.$/),
-    expect.stringMatching(/^No longer critical: An endpoint of cluster web-west .* served by web-east\.$/),
     expect.stringMatching(/^Cluster web-west recovered/),
   ]);
 });
@@ -1295,14 +1299,12 @@ test("INC-21: the only copy of a registered service is shown as one that keeps i
   expect(lab.texts).toEqual([expect.stringMatching(/^Service api went down, with errors at cluster api-1 \(\d+ of/)]);
 });
 
-test("INC-21: a copy that loses the visitors of a second service is announced again", () => {
+test("INC-21: a copy that loses the visitors of a second service stays one alert, and its incident names both", () => {
   const lab = new FetchLab();
   for (const id of ["api-1", "api-2"]) lab.add(id, { services: [{ name: "api" }, { name: "pay" }] });
   for (const service of ["api", "pay"]) lab.fetch(20, { "api-1": "unanswered", "api-2": "served" }, { service });
-  expect(lab.texts).toEqual([
-    expect.stringContaining("api-1 lost the visitors of api ("),
-    expect.stringContaining("api-1 lost the visitors of api and pay ("),
-  ]);
+  expect(lab.texts).toEqual([expect.stringContaining("api-1 lost the visitors of api (")]);
+  expect(lab.list()[0]?.summary).toContain("api-1 lost the visitors of api and pay (");
   expect(lab.list()).toMatchObject([{ services: [{ name: "api" }, { name: "pay" }] }]);
 });
 
@@ -1499,4 +1501,207 @@ test("TRAFFIC-21: the visited services of one namespace do not displace those of
   expect(visited.length).toBeGreaterThan(100);
   expect(visited.length).toBeLessThanOrEqual(MAX_VISITED);
   expect(visited).toContainEqual(expect.objectContaining({ namespace: "default", service: "api" }));
+});
+
+const namesOf = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, n) => `${prefix}-${n}`);
+
+/** The recorder gets its verdicts from the test, so that each test decides when they become known. */
+class FleetLab extends Lab {
+  readonly #sick = vi.spyOn((this.world.hubs.get("east") as Hub).features.view.passiveHealth, "sick", "get");
+  #verdicts: SickEndpoint[] = [];
+
+  constructor() {
+    super(THREE);
+  }
+
+  add(region: string, id: string, services: readonly string[], endpoints = 1, namespace = "default"): void {
+    this.register(region, id, {
+      namespace,
+      services: services.map((name) => ({ name })),
+      endpoints: namesOf(id, endpoints).map((host) => ({ url: `https://${host}.example` })),
+    });
+  }
+
+  /** Reports ten failed requests a second for two seconds. */
+  fail(clusterId: string, service: string, namespace = "default"): void {
+    const row = { namespace, service, clusterId, requests: 10, failed: 10, failovers: 0 };
+    for (const _ of [1, 2]) {
+      this.world.act("east", (hub, { now }) => hub.features.view.incidents.counted([row], now));
+      this.world.run(1_000);
+    }
+  }
+
+  /** Finds every endpoint of the cluster sick, for one service or for all. */
+  judge(clusterId: string, isEjected: boolean, only?: string): void {
+    const { record } = (this.world.hubs.get("east") as Hub).registry.catalog.cluster(clusterId) as ClusterView;
+    const finding = { namespace: record.namespace, clusterId, since: this.world.now, hubId: "east", isEjected };
+    const fresh = record.services
+      .filter(({ name }) => name === (only ?? name))
+      .flatMap(({ name }) =>
+        record.endpoints.map(({ url }) => ({ ...finding, service: name, url, detail: "7 failed" })),
+      );
+    this.#verdicts = [...this.#verdicts, ...fresh];
+    this.#sick.mockReturnValue(this.#verdicts);
+    this.world.run(1_000);
+  }
+
+  repair(): void {
+    this.#sick.mockReturnValue([]);
+    this.dead.clear();
+    this.world.run(12_000);
+  }
+
+  get types(): string[] {
+    return this.messages.map(({ type }) => type);
+  }
+
+  get largestRecord(): number {
+    const stored = storedAfter(this.world.trace.flatMap(({ hub, effects }) => (hub === "east" ? effects : [])));
+    return Math.max(...Array.from(stored.records.values(), ({ length }) => length));
+  }
+}
+
+const ONE_ALERT = ["incident.opened", "incident.ended"];
+
+test("INC-21: the ejection of a copy with 24 endpoints and 30 services is one alert, which gives both numbers", () => {
+  const lab = new FleetLab();
+  lab.add("west", "eu", namesOf("s", 30), 24);
+  lab.add("east", "us", namesOf("s", 30));
+  lab.world.run(2_000);
+  lab.judge("eu", true);
+  expect(lab.texts).toEqual([
+    "24 endpoints of cluster eu lost the visitors of s-0, s-1, s-2 and at least 27 more (7 failed at https://eu-0.example). Visitors of s-0, s-1, s-2 and at least 27 more can be served by other clusters.",
+  ]);
+  expect(answerOf(lab.api.ask("west", { kind: "incident-list", service: "s-29", limit: 9 })).incidents).toHaveLength(1);
+  lab.repair();
+  expect(lab.types).toEqual(ONE_ALERT);
+});
+
+test("INC-6: a copy whose 30 services fail and are ejected one after the other is one alert", () => {
+  const lab = new FleetLab();
+  for (const region of ["west", "east"]) lab.add(region, `app-${region}`, namesOf("s", 30));
+  lab.world.run(2_000);
+  for (const name of namesOf("s", 30)) {
+    lab.fail("app-west", name);
+    lab.judge("app-west", true, name);
+  }
+  expect(lab.list()).toMatchObject([{ state: "open", severity: "warning" }]);
+  lab.repair();
+  expect(lab.types).toEqual(ONE_ALERT);
+});
+
+test("INC-6: the only copy of 30 services fails them one after the other, which is one alert", () => {
+  const lab = new FleetLab();
+  lab.add("west", "only", namesOf("s", 30), 4);
+  lab.world.run(2_000);
+  lab.fail("only", "s-0");
+  for (const name of namesOf("s", 30)) lab.judge("only", false, name);
+  expect(lab.types).toEqual(["incident.opened"]);
+  expect(lab.list()).toMatchObject([{ severity: "critical", impact: expect.stringContaining("no healthy cluster") }]);
+});
+
+test("INC-5: errors, verdicts and failed checks at 40 copies of a region over two minutes are one alert", () => {
+  const lab = new FleetLab();
+  const ids = namesOf("c".repeat(40), 40);
+  for (const id of ids) lab.add("west", id, ["web", ...namesOf("s", 3)]);
+  lab.add("east", "us", namesOf("s", 3));
+  lab.world.run(2_000);
+  for (const [n, id] of ids.entries()) {
+    if (n % 3 === 0) lab.fail(id, "web");
+    if (n % 3 === 1) lab.dead.add(id);
+    else lab.judge(id, true);
+    lab.world.run(2_000);
+  }
+  expect(lab.list()).toMatchObject([{ state: "open" }]);
+  expect(lab.list()[0]?.unlisted_faults).toBeGreaterThan(0);
+  expect(lab.largestRecord).toBeLessThan(MAX_RECORD_BYTES);
+  lab.repair();
+  expect(lab.types).toEqual(ONE_ALERT);
+});
+
+test("INC-15: ending an incident also ends the faults that its report does not list", () => {
+  const lab = new FleetLab();
+  const ids = namesOf("c".repeat(100), 20);
+  for (const id of ids) lab.add("west", id, ["web"]);
+  lab.world.run(2_000);
+  for (const id of ids) lab.dead.add(id);
+  lab.world.run(5_000);
+  expect(lab.list()[0]?.unlisted_faults).toBeGreaterThan(0);
+  lab.do("west", { kind: "incident-end", incidentId: lab.list()[0]?.id as string });
+  lab.world.run(5_000);
+  expect(lab.types).toEqual(ONE_ALERT);
+});
+
+test("INC-6: twelve copies of a region that die one by one are one alert, which names a copy elsewhere", () => {
+  const lab = new FleetLab();
+  for (const id of namesOf("eu", 12)) lab.add("west", id, ["web"]);
+  lab.world.run(2_000);
+  for (const id of namesOf("eu", 12)) {
+    lab.dead.add(id);
+    lab.world.run(4_000);
+  }
+  expect(lab.texts).toEqual([
+    expect.stringMatching(/^Cluster eu-0 failed .* can be served by web-east or web-south\.$/),
+  ]);
+});
+
+test("INC-5: twelve copies of a region that fail twelve services stop opening incidents at the third", () => {
+  const lab = new FleetLab();
+  for (const id of namesOf("eu", 12)) lab.add("west", id, [id]);
+  lab.add("east", "us", namesOf("eu", 12));
+  lab.world.run(2_000);
+  for (const id of namesOf("eu", 12)) lab.fail(id, id);
+  expect(lab.types).toEqual(["incident.opened", "incident.opened"]);
+});
+
+test.each([
+  ["another service in another region", "south", "other", "default", 0],
+  ["another service in the same region", "west", "other", "default", 0],
+  ["the same service in the same region much later", "west", "web", "default", 130_000],
+  ["another namespace", "west", "web", "team", 0],
+])("INC-5: a fault of %s is an alert of its own", (_, region, name, namespace, pauseMs) => {
+  const lab = new FleetLab();
+  lab.add(region, "second", [name], 1, namespace);
+  lab.world.run(2_000);
+  lab.fail("web-west", "web");
+  lab.judge("web-west", true);
+  lab.world.run(pauseMs);
+  lab.fail("second", name, namespace);
+  expect(lab.list()).toMatchObject([{ state: "open" }, { state: "open" }]);
+  expect(lab.types).toEqual(Array(namespace === "default" ? 2 : 1).fill("incident.opened"));
+});
+
+test("INC-6: a second service that loses its only copy is announced, but a third one is not", () => {
+  const lab = new FleetLab();
+  for (const id of namesOf("only", 3)) lab.add("west", id, [id]);
+  lab.world.run(2_000);
+  for (const id of namesOf("only", 3)) {
+    lab.dead.add(id);
+    lab.world.run(3_000);
+  }
+  expect(lab.types).toEqual(["incident.opened", "incident.worsened"]);
+  expect(lab.texts[1]).toContain("Visitors of only-0 and only-1 get errors");
+});
+
+test("INC-3: a route that fails everywhere is one alert, which names no copy and claims no outage", () => {
+  const lab = new Lab(THREE);
+  lab.serve(15, "west", { "web-west": 3 });
+  lab.serve(15, "east", { "web-east": 3, "web-south": 3 });
+  expect(lab.texts).toEqual([
+    expect.stringMatching(/^Errors of the service web rose \(at least [\w ]+\)\. Some visitors of web get errors\.$/),
+  ]);
+  expect(lab.list()).toMatchObject([{ faults: [{ cluster_id: null }] }]);
+  expect(lab.list()[0]?.traffic.failed).toBeGreaterThan(100);
+});
+
+test("INC-3: slow responses and 404s open no incident", () => {
+  const lab = new FetchLab();
+  for (let second = 0; second < 30; second++) {
+    const series = { namespace: "default", service: "api", site: "", cluster: "api-1", isVisit: true };
+    const row = { ...noFigures(), ...series, at: lab.world.now };
+    for (let n = 0; n < 5; n++) addResponse(row, n < 3 ? 404 : 200, n < 3 ? 5 : 20_000, "DE");
+    lab.report([row]);
+    lab.world.run(1_000);
+  }
+  expect(lab.list()).toEqual([]);
 });

@@ -19,8 +19,13 @@ export function failedClustersOf(outage: Fault, faults: readonly Fault[]): { id:
   );
   if (listed.length > 0) return listed;
   // A cluster has no fault of its own while it serves other services, or if the report is full.
-  const id = /^(\S+): /.exec(outage.seen[0]?.detail ?? "")?.[1];
+  const id = lastClusterOf(outage);
   return id === undefined ? [] : [{ id, endedAt: Number.POSITIVE_INFINITY }];
+}
+
+/** The cluster whose failure has left a service without a healthy one. */
+export function lastClusterOf({ seen }: Fault): ClusterId | undefined {
+  return /^(\S+): /.exec(seen[0]?.detail ?? "")?.[1];
 }
 
 /** The clusters that have left the catalog during an outage that still lasts, or have only registered again. */

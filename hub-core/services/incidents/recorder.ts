@@ -6,6 +6,7 @@ import type { HubView } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
+import { id as nameCodec } from "../../base/wire/catalog.ts";
 import { type Codec, encode } from "../../base/wire/codec.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import type { Host } from "../../hub/feature.ts";
@@ -24,6 +25,7 @@ import {
   findFaults,
   hurtsVisitors,
   isAnswering,
+  isOutage,
   outcomeOf,
   sharedBy,
   sizeOf,
@@ -32,7 +34,15 @@ import {
 import { incidentFor } from "./grouping.ts";
 import { keepDecisions } from "./kept-decisions.ts";
 import type { Ledger } from "./ledger.ts";
-import { affectedService, type Fault, fault as faultCodec, type IncidentReport, priorChange } from "./records.ts";
+import {
+  affectedService,
+  endpointsIn,
+  type Fault,
+  fault as faultCodec,
+  type IncidentReport,
+  MAX_SERVICES_NAMED,
+  priorChange,
+} from "./records.ts";
 import type { Found, Scene } from "./scene.ts";
 import { trialEndOf } from "./trial.ts";
 import { VanishedServices } from "./vanished-services.ts";
@@ -47,6 +57,8 @@ interface Draft extends Revision {
   readonly beganAt: Millis;
   /** The listed faults, and those that have just joined. */
   readonly faults: Fault[];
+  /** The position of each subject in `faults`. */
+  readonly positions: Map<string, number>;
   /** The subjects of the faults that exist now. */
   readonly current: Set<string>;
 }
@@ -67,7 +79,7 @@ const MAX_OPEN = 256;
 /** Only this many incidents wait for a service without clusters, so that abandoned services cannot hide a new outage. */
 const MAX_AWAITING = 192;
 /** Together with the decisions and the tally, these limits keep a record within a frame. */
-const BYTES = { faults: 6_144, services: 2_048, changes: 2_048 };
+const BYTES = { faults: 6_144, namesOfCause: 1_024, services: 2_048, changes: 2_048 };
 /** More faults than this never fit into a report. */
 const MAX_DRAFTED = 256;
 
@@ -81,6 +93,8 @@ export class Recorder {
   #faultlessSince = new Map<string, Millis>();
   /** When each current fault of an endpoint was first found. */
   #endpointsSince = new Map<string, Millis>();
+  /** The incident of each current fault, because a report lists only some of many. */
+  #assigned = new Map<string, string>();
   #dueAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(hub: Sources & Pick<Host, "config" | "metrics">, ledger: Ledger) {
@@ -102,6 +116,7 @@ export class Recorder {
     this.#gatheringSince = null;
     this.#faultlessSince.clear();
     this.#endpointsSince.clear();
+    this.#assigned.clear();
     this.vanished.forget();
     this.#dueAt = Number.POSITIVE_INFINITY;
   }
@@ -114,6 +129,7 @@ export class Recorder {
     const faultlessSince = this.#faultlessSince;
     this.#faultlessSince = new Map();
     const lasting = new Set(drafts.flatMap(({ current }) => [...current]));
+    this.#assigned = new Map(drafts.flatMap(({ id, current }) => Array.from(current, (subject) => [subject, id])));
     return drafts.filter((draft, newer) => {
       const since = faultlessSince.get(draft.id) ?? scene.now;
       const report = this.#reportOf(draft, lasting, since, scene, newer >= MAX_AWAITING);
@@ -138,7 +154,23 @@ export class Recorder {
     // An end in the future is from a wrong clock, and would hide new faults.
     const covers = ({ since, end }: Fault, fault: Fault): boolean =>
       fault.since === since || (end !== null && fault.since <= end.at && end.at <= scene.now);
-    return found.filter((fault) => !dismissed.get(subjectOf(fault))?.some((each) => covers(each, fault)));
+    // The faults that did not fit into the report were dismissed with it.
+    const overfull = [...this.#ledger.all()].flatMap(({ report }) =>
+      report.unlisted > 0 && report.faults.some(({ end }) => end?.outcome === "dismissed") ? report : [],
+    );
+    const wasUnlisted = (fault: Fault): boolean => {
+      const later = overfull.filter(
+        ({ endedAt }) => endedAt !== null && fault.since <= endedAt && endedAt <= scene.now,
+      );
+      const asOpen = later.map((report) => ({
+        ...report,
+        faults: report.faults.map((each) => ({ ...each, end: null })),
+      }));
+      return incidentFor(fault, asOpen, found, this.#windowMs) !== undefined;
+    };
+    return found.filter(
+      (fault) => !dismissed.get(subjectOf(fault))?.some((each) => covers(each, fault)) && !wasUnlisted(fault),
+    );
   }
 
   /** Assigns each fault to an open incident, or to a new one once the faults are gathered. */
@@ -149,16 +181,21 @@ export class Recorder {
       before: report,
       beganAt: report.beganAt,
       faults: [...report.faults],
+      positions: new Map(report.faults.map((fault, index) => [subjectOf(fault), index])),
       current: new Set(),
     }));
-    const listing = new Map<string, Draft>();
+    const byId = new Map(drafts.map((draft) => [draft.id, draft]));
+    const listing = new Map(Array.from(this.#assigned, ([subject, id]) => [subject, byId.get(id)]));
     // A fault that two recorders have listed stays in the oldest incident, unless that is about their partition (INC-7).
     const isWide = ({ faults }: Draft): number => Number(faults.some(({ namespace }) => namespace === null));
     for (const draft of drafts.toSorted((a, b) => isWide(b) - isWide(a)))
       for (const fault of draft.faults) if (!fault.end) listing.set(subjectOf(fault), draft);
     const isOwnRegion = ({ kind, name }: Fault): boolean => kind === "region" && name === scene.self.region;
     let isGathering = false;
-    for (const fault of found) {
+    // A new fault may belong to one that the report does not list, so the known ones come first.
+    const isNew = (fault: Fault): number => Number(!listing.get(subjectOf(fault)));
+    const { 0: known = [], 1: fresh = [] } = Object.groupBy(found, isNew);
+    for (const fault of [...known, ...fresh]) {
       if (fault.kind === "errors") this.#wakeAt(now + RECHECK_MS);
       let draft = listing.get(subjectOf(fault));
       if (!draft && fault.notBefore > now) {
@@ -169,7 +206,8 @@ export class Recorder {
       if (!draft && isGathering) continue;
       // The hub that recorded this region's absence may have announced its end just before it was lost itself.
       const candidates = fault.kind === "region" ? drafts.filter(({ faults }) => !faults.some(isOwnRegion)) : drafts;
-      draft ??= incidentFor(fault, candidates, this.#windowMs) ?? (drafts.length >= MAX_OPEN ? drafts[0] : undefined);
+      draft ??=
+        incidentFor(fault, candidates, found, this.#windowMs) ?? (drafts.length >= MAX_OPEN ? drafts[0] : undefined);
       if (!draft) {
         isGathering = !this.#isGathered(fault, scene);
         if (isGathering) continue;
@@ -178,6 +216,7 @@ export class Recorder {
           before: null,
           beganAt: Math.min(fault.since, now),
           faults: [],
+          positions: new Map(),
           current: new Set(),
         };
         drafts.unshift(draft);
@@ -235,13 +274,13 @@ export class Recorder {
       }
       return outcome ? { ...fault, end: { at, outcome } } : fault;
     });
-    const faults = fitting(all.toSorted(weightiestFirst(all)), faultCodec, BYTES.faults);
+    const faults = listedOf(all);
     const listed = new Set(faults.map(subjectOf));
     const unlisted = Math.max(before?.unlisted ?? 0, [...current].filter((subject) => !listed.has(subject)).length);
     const hasGrown = sizeOf(all) > sizeOf(before?.faults ?? []);
-    const named = [...(before?.services ?? []), ...(hasGrown ? servicesOf(faults, sources) : [])];
+    const named = [...(before?.services ?? []), ...(hasGrown ? servicesOf(all, sources) : [])];
     const distinct = [...new Map(named.map((service) => [`${service.namespace}/${service.name}`, service])).values()];
-    const services = fitting(withRemainingOf(distinct, faults, sources, scene), affectedService, BYTES.services);
+    const services = fitting(withRemainingOf(distinct, all, sources, scene), affectedService, BYTES.services);
 
     this.#hub.metrics.dropped("incident_details", all.length - faults.length + distinct.length - services.length);
     const isFaultless = current.size === 0 && faults.every(({ end }) => end !== null);
@@ -285,30 +324,50 @@ function changingPartOf({ endedAt, faults, unlisted, services }: IncidentReport)
 }
 
 /** A listed fault keeps its start and its first observations, because later ones may be of another hub. */
-function join({ faults, current }: Draft, { occurrence: _, notBefore: __, ...fault }: Found): void {
+function join({ faults, positions, current }: Draft, { occurrence: _, notBefore: __, ...fault }: Found): void {
   const subject = subjectOf(fault);
   current.add(subject);
-  const index = faults.findIndex((each) => subjectOf(each) === subject);
+  const index = positions.get(subject) ?? faults.length;
   const known = faults[index];
-  if (known)
-    faults[index] = {
-      ...known,
-      ...sharedBy(known, fault),
-      end: null,
-      seen: fault.seen.length > known.seen.length ? fault.seen : known.seen,
-    };
-  else if (faults.length < MAX_DRAFTED || fault.kind !== "cluster") faults.push(fault);
+  if (known) {
+    const saysMore = fault.seen.length > known.seen.length || endpointsIn(fault) > endpointsIn(known);
+    faults[index] = { ...known, ...sharedBy(known, fault), end: null, seen: saysMore ? fault.seen : known.seen };
+  } else if (faults.length < MAX_DRAFTED || fault.kind !== "cluster") {
+    positions.set(subject, index);
+    faults.push(fault);
+  }
 }
 
-/** If not all faults fit, the list keeps the cause and one fault that shows that visitors are affected. */
-function weightiestFirst(faults: readonly Fault[]): (a: Fault, b: Fault) => number {
+/**
+ * Returns the faults that fit into a report. If some do not, it keeps the cause, the worst harm, regions and quorums, which
+ * decide what is announced. Lasting faults come next, and among them one of each cluster.
+ */
+function listedOf(faults: readonly Fault[]): Fault[] {
   const ordered = faults.toSorted(causesFirst);
-  const first = [
-    ordered[0],
-    ordered.find((fault) => hurtsVisitors(fault) && !fault.end) ?? ordered.find(hurtsVisitors),
-  ];
-  const isLater = (fault: Fault): number => Number(!first.includes(fault));
-  return (a, b) => isLater(a) - isLater(b) || causesFirst(a, b);
+  const [cause] = ordered;
+  const lastingFirst = ordered.toSorted((a, b) => Number(a.end !== null) - Number(b.end !== null));
+  const worst = [lastingFirst.find(hurtsVisitors), lastingFirst.find(isOutage)];
+  const ofEachCluster = [...Map.groupBy(lastingFirst, (each) => each.clusterId ?? each.kind).values()].map(
+    ([first]) => first,
+  );
+  const weightiest = new Set([
+    cause,
+    ...worst,
+    ...ordered.filter(({ namespace }) => namespace === null),
+    ...ofEachCluster.filter((each) => !each?.end),
+    ...lastingFirst,
+  ]);
+  const shortened = weightiest
+    .values()
+    .filter((fault) => fault !== undefined)
+    .map((fault) => ({
+      ...fault,
+      services:
+        fault === cause
+          ? fitting(fault.services, nameCodec, BYTES.namesOfCause)
+          : fault.services.slice(0, MAX_SERVICES_NAMED),
+    }));
+  return fitting(shortened, faultCodec, BYTES.faults).sort(causesFirst);
 }
 
 /** Returns the longest start of the list that takes at most `bytes`, and reads no further. */

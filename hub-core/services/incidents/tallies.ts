@@ -92,10 +92,14 @@ export class Tallies {
     }
   }
 
-  #isInvolved({ clusterId }: Counted, { faults }: IncidentReport): boolean {
+  #isInvolved({ clusterId, service }: Counted, { faults }: IncidentReport): boolean {
     if (clusterId === null) return true;
     const region = this.#catalog.cluster(clusterId)?.record.region;
-    return faults.some((fault) => fault.clusterId === clusterId || (fault.kind === "region" && fault.name === region));
+    return faults.some(({ kind, name, clusterId: id }) =>
+      id === null
+        ? (kind === "region" && name === region) || (kind === "errors" && name === service)
+        : id === clusterId,
+    );
   }
 
   #remember(row: Counted, at: Millis): void {

@@ -4,9 +4,11 @@ import { missedOf } from "./absence.ts";
 import { causesFirst, hurtsVisitors } from "./faults.ts";
 import {
   type AffectedService,
+  endpointsIn,
   FALLBACK_OF,
   type Fault,
   type IncidentReport,
+  MAX_SERVICES_NAMED,
   NO_FAILOVER,
   NO_RECORDS,
   type TallyRow,
@@ -60,18 +62,20 @@ export function summaryOf(report: IncidentReport): string {
     case "errors": {
       const ids = [...new Set(report.faults.flatMap(({ clusterId }) => clusterId ?? []))];
       const at = ids.length > 0 ? ` at ${titled("cluster", ids)}` : "";
-      const isDown = named("service").includes(cause.name);
-      const event = isDown
-        ? `Service ${cause.name} went down, with errors`
-        : `Errors of the service ${cause.name} rose`;
+      const event = named("service").includes(cause.name)
+        ? `${titled("Service", named("service"))} went down, with errors`
+        : `Errors of ${titled("the service", named("errors"))} rose`;
       return `${event}${at}${ids.length > 1 ? evidenceAt(cause.clusterId) : evidence}.`;
     }
     case "service":
       return `${titled("Service", named("service"))} had no healthy cluster left${evidence}.`;
     case "endpoint": {
       const ids = named("endpoint");
-      const services = report.faults.flatMap((fault) => (fault.kind === "endpoint" ? fault.services : []));
-      return `An endpoint of ${titled("cluster", ids)} lost the visitors of ${listed(services)}${ids.length > 1 ? evidenceAt(cause.name) : evidence}.`;
+      const faults = report.faults.filter(({ kind }) => kind === "endpoint");
+      const count = faults.reduce((sum, fault) => sum + endpointsIn(fault), 0);
+      const endpoints = count === 1 ? "An endpoint" : `${report.unlisted > 0 ? "At least " : ""}${count} endpoints`;
+      const reason = ids.length > 1 ? evidenceAt(cause.name) : evidence.replace(`(${count} endpoints: `, "(");
+      return `${endpoints} of ${titled("cluster", ids)} lost the visitors of ${listed(faults.flatMap(({ services }) => services))}${reason}.`;
     }
     case "site":
       return `${titled("Site", named("site"))} failed the check from outside${evidence}.`;
@@ -117,7 +121,7 @@ export function impactOf(
     return [outage, ...reasons].join(" ");
   }
   const stranded = services.filter(({ remaining }) => remaining.every(isFallback));
-  if (stranded.some(({ name }) => current("errors").includes(name)))
+  if (isStranded({ faults, services }))
     return `Visitors of ${listed(current("errors"))} get errors, and no other cluster can take over.`;
   if (current("errors").length > 0) return `Some visitors of ${listed(current("errors"))} get errors.`;
   const unreached = faults.find(({ kind, end }) => kind === "site" && !end);
@@ -144,6 +148,15 @@ export function impactOf(
   if (services.length === 0) return `No cluster is affected${refusal}.${reservation}`;
   const others = services.length === 1 ? listed(services[0]?.remaining ?? [], "or") : "other clusters";
   return `Visitors of ${names(services)} can be served by ${others}${refusal}.${reservation}`;
+}
+
+/** True if a service has errors, and no other cluster can take over. */
+export function isStranded({ faults, services }: Pick<IncidentReport, "faults" | "services">): boolean {
+  return services.some(
+    ({ name, remaining }) =>
+      remaining.every(isFallback) &&
+      faults.some((fault) => fault.kind === "errors" && !fault.end && fault.name === name),
+  );
 }
 
 function lacksRecords({ namespace, end, seen }: Fault): boolean {
@@ -181,8 +194,14 @@ export function resolutionOf(report: IncidentReport): string | null {
   }
   if (kind === "quorum") return `The group ${name} regained its quorum ${after}.`;
   if (kind === "errors") {
-    const reason = outcome !== "recovered" && clusterId ? `, when cluster ${clusterId} ${ENDINGS[outcome]}` : "";
-    return `The errors of the service ${name} ended ${after}${reason}.`;
+    const isAlone = peers.every((fault) => (fault.clusterId ?? clusterId) === clusterId);
+    const reason =
+      outcome !== "recovered" && clusterId && isAlone ? `, when cluster ${clusterId} ${ENDINGS[outcome]}` : "";
+    const all = titled(
+      "the service",
+      peers.map((fault) => fault.name),
+    );
+    return `The errors of ${all} ended ${after}${reason}.`;
   }
   const noun = {
     region: "Region",
@@ -236,14 +255,15 @@ export function totalOf(rows: readonly TallyRow[]): Pick<TallyRow, "requests" | 
 }
 
 function titled(noun: string, names: readonly string[]): string {
-  return `${noun}${names.length > 1 ? "s" : ""} ${listed(names)}`;
+  return `${noun}${new Set(names).size > 1 ? "s" : ""} ${listed(names)}`;
 }
 
-/** `a, b and c`, or `a, b, c and 4 more`. */
+/** `a, b and c`, or `a, b, c and 4 more`. A longer list may have been cut to fit into its record. */
 function listed(names: readonly string[], conjunction = "and"): string {
   const distinct = [...new Set(names)];
   const more = distinct.length - MOST_NAMED;
-  const parts = more > 0 ? [...distinct.slice(0, MOST_NAMED), `${more} more`] : distinct;
+  const least = distinct.length >= MAX_SERVICES_NAMED ? "at least " : "";
+  const parts = more > 0 ? [...distinct.slice(0, MOST_NAMED), `${least}${more} more`] : distinct;
   return parts.length > 1 ? `${parts.slice(0, -1).join(", ")} ${conjunction} ${parts.at(-1)}` : parts.join("");
 }
 
