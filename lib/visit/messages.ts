@@ -97,7 +97,14 @@ export interface Mapping {
   readonly answer: Pick<Answer, "status"> & { readonly url?: string };
 }
 
+/**
+ * - `borrowed`: the file comes from another build than that of the visitor's cluster.
+ * - `unsure`: the file is missing, but a build that has not answered may have it.
+ */
+export type SearchedFile = "borrowed" | "unsure";
+
 interface Additions {
+  readonly file?: SearchedFile | undefined;
   readonly location: string | null;
   /** A new affinity cookie. */
   readonly cookie?: string | null | undefined;
@@ -106,10 +113,13 @@ interface Additions {
 
 /** Returns null if nothing changes, which is the fastest case because the cluster's own response is passed on. */
 export function answerEdit(rules: VisitRules, mapping: Mapping, additions: Additions): AnswerEdit | null {
-  const { location, cookie, provenance } = additions;
+  const { location, cookie, provenance, file } = additions;
   const moved = location && rules.redirects(location, mapping);
-  if (!moved && !cookie && !provenance && !rules.scope) return null;
+  if (!moved && !cookie && !provenance && !file && !rules.scope) return null;
   return (headers) => {
+    // A build that does not know the visitor's session would replace its cookie.
+    if (file === "borrowed") headers.delete("set-cookie");
+    if (file === "unsure") forbidCaching(headers);
     rules.scope?.(headers, mapping);
     if (moved) headers.set("location", moved);
     // A response that begins a session is personal, whatever lifetime the web server has given it.
@@ -117,6 +127,11 @@ export function answerEdit(rules: VisitRules, mapping: Mapping, additions: Addit
       headers.append("set-cookie", cookie);
     for (const name in provenance) headers.set(name, provenance[name] as string);
   };
+}
+
+function forbidCaching(headers: HeaderEditor): void {
+  for (const name of ["cloudflare-cdn-cache-control", "cdn-cache-control", "surrogate-control"]) headers.delete(name);
+  headers.set("cache-control", "no-store");
 }
 
 /** Whether a cache may give the response to other visitors. They would get its cookies too (RFC 9111 §7.3). */

@@ -15,8 +15,18 @@ import type { Trail } from "../proxy/trail.ts";
 import type { Answer, BodyEnd, Signal, Transport } from "../proxy/transport.ts";
 import { hasCredentials, MAX_PASSES } from "../proxy/upstream-request.ts";
 import { findSession, type VisitorSession } from "./affinity.ts";
+import { isFile, lacksFile } from "./build-files.ts";
 import { VisitChoice } from "./choice.ts";
-import { type AnswerEdit, answerEdit, hopsOf, type RequestEdit, rewriteRequest } from "./messages.ts";
+import { searchFile } from "./file-search.ts";
+import {
+  type AnswerEdit,
+  answerEdit,
+  hopsOf,
+  type RequestEdit,
+  rewriteRequest,
+  type SearchedFile,
+} from "./messages.ts";
+import type { Release } from "./release.ts";
 import type { VisitRules } from "./rules.ts";
 import type { Sampling } from "./sampling.ts";
 import { healthOf, type VisitSource } from "./source.ts";
@@ -28,6 +38,8 @@ export interface VisitContext<E = unknown> {
   readonly service: VisitedService;
   readonly rules: VisitRules<E>;
   readonly source: VisitSource;
+  /** Returns null unless the service's clusters run several builds. It is called only if a cluster lacks a file. */
+  readonly release?: (() => Release | null | Promise<Release | null>) | undefined;
 }
 
 /** A request in the types of its runtime. `A` is a cluster's response, `E` an error, and `R` what the visitor gets. */
@@ -42,8 +54,8 @@ export interface Door<A extends Answer, E, R> {
   transport(rewrite: RequestEdit): Transport<A>;
   /** Reads the `Location` of a response that has one, if its bytes need more than `headers.get`. */
   locationOf?(answer: A, target: Target): string | null | Promise<string | null>;
-  /** `edit` is null if the response stays as it is. */
-  respond(answer: A, edit: AnswerEdit | null): R;
+  /** `edit` is null if the response of `target` stays as it is. */
+  respond(answer: A, edit: AnswerEdit | null, target: Target): R;
   respondWithError(error: E): R;
   /** Calls `listener` after the last byte of the response. A Worker cannot see that. */
   readonly whenDone?: ((listener: () => void) => void) | undefined;
@@ -80,8 +92,9 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
   #session: VisitorSession | null = null;
   #choice: VisitChoice | null = null;
   #problem: Problem | null = null;
-  /** The result of `answer`. */
+  /** The results of `answer`. */
   #answer: A | null = null;
+  #search: { readonly status: number; readonly tookMs: DurationMs } | undefined;
 
   constructor(context: VisitContext<E>, door: Door<A, E, R>) {
     const { visit, service, rules, source } = context;
@@ -160,16 +173,32 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
     return this.#choice;
   }
 
-  async answer(answer: A, outcome: Outcome): Promise<R> {
+  answer(answer: A, outcome: Outcome): Promise<R> {
+    const isMissing = this.#context.release && lacksFile(answer) && isFile(this.#context.visit);
+    return isMissing ? this.#answerMissing(answer, outcome) : this.#respond(answer, outcome);
+  }
+
+  async #answerMissing(answer: A, outcome: Outcome): Promise<R> {
+    const release = await this.#context.release?.();
+    if (!release) return this.#respond(answer, outcome);
+    const startedAt = this.now();
+    const { found, isComplete, attempts } = await searchFile(this.#context, release, this, outcome);
+    this.#search = { status: (found?.answer ?? answer).status, tookMs: this.now() - startedAt };
+    if (!found) return this.#respond(answer, { ...outcome, attempts }, isComplete ? undefined : "unsure");
+    this.transport.discard(answer);
+    return this.#respond(found.answer, found, "borrowed");
+  }
+
+  async #respond(answer: A, outcome: Outcome, file?: SearchedFile): Promise<R> {
     const { visit, service, rules, source } = this.#context;
     const { target } = outcome;
     this.#answer = answer;
-    const cookie = this.#session && (await this.#choice?.cookieFor(answer, outcome));
+    const cookie = file === "borrowed" ? null : this.#session && (await this.#choice?.cookieFor(answer, outcome));
     let location = answer.headers.get("location");
     if (location !== null && this.#door.locationOf) location = await this.#door.locationOf(answer, target);
     const mapping = { visit, service, endpoint: target.url, sent: this.#sent, answer };
     const provenance = rules.provenance?.(outcome, source);
-    return this.#door.respond(answer, answerEdit(rules, mapping, { location, cookie, provenance }));
+    return this.#door.respond(answer, answerEdit(rules, mapping, { location, cookie, provenance, file }), target);
   }
 
   refuse(failure: Failure, outcome: Outcome | null): R {
@@ -179,8 +208,10 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
   }
 
   count(_response: R, tried: readonly ClusterId[], tookMs: DurationMs, status?: number): void | Promise<void> {
-    if (status !== undefined) this.trail.status = status;
-    return this.#context.source.count?.(this.trail.status as number, tried, tookMs);
+    // A file from another build counts for the visitor's own cluster, without the search. Both sides of a canary then keep
+    // the same mix of requests, and neither looks slow.
+    if (status !== undefined) this.trail.status = this.#search?.status ?? status;
+    return this.#context.source.count?.(this.trail.status as number, tried, tookMs - (this.#search?.tookMs ?? 0));
   }
 
   ended(end: BodyEnd, { answer, target }: Outcome): void {

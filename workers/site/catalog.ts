@@ -37,6 +37,7 @@ import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { Queues } from "../../lib/proxy/spilling/queues.ts";
 import { Affinity, standingForSessions, targetsOf } from "../../lib/visit/affinity.ts";
 import { Endpoints } from "../../lib/visit/endpoints.ts";
+import { buildsOf, type Release } from "../../lib/visit/release.ts";
 import { Sampler } from "../../lib/visit/sampler.ts";
 import type { ClusterStanding } from "../../lib/visit/source.ts";
 import { digestOf, essenceOf } from "../base/following/essence.ts";
@@ -89,6 +90,7 @@ export class SiteCatalog {
   readonly #reach: Reach;
   readonly #served: Served;
   readonly #endpoints = new Map<Service, Endpoints>();
+  readonly #releases = new Map<Service, Release | null>();
   #essence: string | null;
 
   /** Takes over the sections, routing tables and outliers of `previous`. Throws if the snapshot is malformed. */
@@ -165,6 +167,18 @@ export class SiteCatalog {
     return endpoints;
   }
 
+  /** Null unless the service's clusters run several builds. A standby of `single_active` serves no file either. */
+  releaseOf(service: Service): Release | null {
+    const known = this.#releases.get(service);
+    if (known !== undefined) return known;
+    const { namespace, rules } = service;
+    const arms = armsOf(this.snapshot.splits, namespace, rules.name);
+    const builds = rules.failover === "single_active" ? null : buildsOf(this.#clustersOf(service), rules.name, arms);
+    const release = builds && { builds, rules, targetsOf: (cluster: ClusterView) => targetsOf(cluster, this.#reach) };
+    this.#releases.set(service, release);
+    return release;
+  }
+
   hasCanary({ namespace, rules }: Service): boolean {
     return armsOf(this.snapshot.splits, namespace, rules.name)?.some(({ canary }) => canary === "running") ?? false;
   }
@@ -230,7 +244,9 @@ export class SiteCatalog {
     } as const;
     const usual = active === undefined ? onItsSide(question, splits) : { ...question, active };
     const asked = changes ? { ...usual, ...changes } : usual;
-    return choicesOf(this.#tables, askedOf(asked, askedAt, now), sticky ?? String(seed()), now);
+    // Two builds may have different files of one name, so the requests of a page must not be spread over both.
+    const key = sticky ?? (this.releaseOf(service) && address) ?? String(seed());
+    return choicesOf(this.#tables, askedOf(asked, askedAt, now), key, now);
   }
 
   #clustersOf({ namespace, rules }: Service): ClusterView[] {

@@ -32,10 +32,19 @@ export function enterSite<A extends Answer>(
     service,
     path: { rest: (prefix ? withoutPrefix(visit.path, prefix) : visit.path).slice(1), search: visit.search },
     isWholeSite: site.paths.length === 0,
+    builds: catalog.releaseOf(service)?.builds,
   };
   const source = new SiteSource(visit, site, service, follower, scope);
   visitor.trail = source.trail;
-  const context = { visit, service: visitedService(catalog, site, service, prefix), rules: SITE_RULES, source };
+  // The follower may replace the catalog while the request waits.
+  const release = () => (follower.catalog as SiteCatalog).releaseOf(service);
+  const context = {
+    visit,
+    service: visitedService(catalog, site, service, prefix),
+    rules: SITE_RULES,
+    source,
+    release,
+  };
   const proxied = new ProxiedVisit(context, doorOf(visitor, outbound, scope));
   // An endpoint that leads back to the site must not multiply the request again.
   if (isChallenge(visit) && hopsOf(visit, SITE_RULES) === 1 && !visitor.isUpgrade)
@@ -77,8 +86,8 @@ function doorOf<A extends Answer>(visitor: Visitor<A>, outbound: Outbound, scope
     gone: visitor.gone,
     whenDone: visitor.whenDone?.bind(visitor),
     transport: (rewrite) => visitor.transport(outbound, rewrite, scope),
-    respond(answer, edit) {
-      visitor.answered?.(answer);
+    respond(answer, edit, target) {
+      visitor.answered?.(answer, target);
       return edit ? visitor.edited(answer, edit) : answer;
     },
     respondWithError: (page) => page,

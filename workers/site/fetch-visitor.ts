@@ -2,16 +2,18 @@
 
 import { sentHost } from "../../hub-core/services/declaration/host-header.ts";
 import { UNCACHED } from "../../lib/http/uncached.ts";
+import type { Target } from "../../lib/proxy/candidates.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { overridden, overridesOf } from "../../lib/proxy/overrides.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { relayed } from "../../lib/proxy/relays.ts";
 import { Unsent } from "../../lib/proxy/transport.ts";
 import { hasCredentials, isWebSocket } from "../../lib/proxy/upstream-request.ts";
+import { isFile } from "../../lib/visit/build-files.ts";
 import type { AnswerEdit, RequestEdit } from "../../lib/visit/messages.ts";
 import { FetchTransport } from "../base/proxy/transport.ts";
 import type { Scope } from "./follower.ts";
-import { isShareable, noteResponse } from "./shareable.ts";
+import { isShareable, noteResponse, ReleasedFile } from "./shareable.ts";
 import type { SiteVisit } from "./visit.ts";
 import type { Outbound, Visitor } from "./visitor.ts";
 
@@ -26,6 +28,7 @@ export class FetchVisitor implements Visitor<Response> {
   readonly gone = null;
   /** Set if the response decides whether later requests for its URL may use the cache. */
   #judged: { readonly url: string; readonly passesCache: boolean } | undefined;
+  #released: ReleasedFile | undefined;
 
   constructor(request: Request, visit: SiteVisit) {
     this.request = request;
@@ -33,7 +36,7 @@ export class FetchVisitor implements Visitor<Response> {
     this.isUpgrade = isWebSocket(visit.headers);
   }
 
-  transport({ site, service, path }: Outbound, rewrite: RequestEdit, { env, log }: Scope): FetchTransport {
+  transport({ site, service, path, builds }: Outbound, rewrite: RequestEdit, { env, log }: Scope): FetchTransport {
     const { visit, request } = this;
     const { method, scheme, authority } = visit;
     const headers = new Headers(request.headers);
@@ -42,6 +45,7 @@ export class FetchVisitor implements Visitor<Response> {
     if (!env.MPREG_SELF_HOSTED && visit.address) headers.set("cf-connecting-ip", visit.address);
     if (this.isUpgrade) headers.set("upgrade", "websocket");
     const mayCache = service.rules.cache ?? this.#mayCacheByDefault(headers);
+    if (builds && isFile(visit)) this.#released = new ReleasedFile(authority + visit.path, builds);
     return new FetchTransport({
       request,
       method,
@@ -51,7 +55,7 @@ export class FetchVisitor implements Visitor<Response> {
       clusters: env.CLUSTERS ?? null,
       tunnels: { env, namespace: service.namespace, site: visit, rules: service.rules },
       networks: privateNetworksOf(env),
-      caching: mayCache ? CACHE : undefined,
+      caching: (target) => (this.#released?.mayUseCache(target) !== false && mayCache ? CACHE : undefined),
       direct(address, to, init, cf) {
         const { origin, host: own, base } = endpointOf(address);
         const { ca, host_header: rule } = service.rules;
@@ -100,7 +104,8 @@ export class FetchVisitor implements Visitor<Response> {
     return this.#judged.passesCache;
   }
 
-  answered(answer: Response): void {
+  answered(answer: Response, target: Target): void {
+    this.#released?.answered(answer, target);
     if (this.#judged) noteResponse(this.#judged.url, answer, this.#judged.passesCache, Date.now());
   }
 

@@ -6,6 +6,10 @@
 
 import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import type { Target } from "../../lib/proxy/candidates.ts";
+import type { Answer } from "../../lib/proxy/transport.ts";
+import { hasFile } from "../../lib/visit/build-files.ts";
+import type { Builds } from "../../lib/visit/release.ts";
 
 const MAX_URLS = 4_096;
 const MAX_URL_LENGTH = 512;
@@ -25,6 +29,37 @@ export function noteResponse(url: string, response: Response, hasPassedCache: bo
   const lifetimeMs = Math.min(sharedLifetimeOf(response, now), LONGEST_MS);
   if (!(lifetimeMs > 0)) allowedUntil.delete(url);
   else if (!hasPassedCache && url.length <= MAX_URL_LENGTH) allowedUntil.renew(url, now + lifetimeMs);
+}
+
+/** The files that each build has delivered during a release. */
+const delivered = new BoundedMap<string, true>(MAX_URLS);
+
+/**
+ * Keeps a file out of the cache during a release, unless the request goes to a build that has delivered it. The cache would
+ * otherwise keep the 404 or the `index.html` of a build that lacks the file, and all builds may share that entry.
+ */
+export class ReleasedFile {
+  readonly #url: string;
+  readonly #builds: Builds;
+  #attempts = 0;
+
+  constructor(url: string, builds: Builds) {
+    this.#url = url;
+    this.#builds = builds;
+  }
+
+  /** Call once for each attempt. The later ones bypass the cache, because its response may be their cause. */
+  mayUseCache(target: Target): boolean {
+    return this.#attempts++ === 0 && delivered.has(this.#keyAt(target));
+  }
+
+  answered(answer: Answer, target: Target): void {
+    if (hasFile(answer) && this.#url.length <= MAX_URL_LENGTH) delivered.renew(this.#keyAt(target), true);
+  }
+
+  #keyAt({ cluster_id }: Target): string {
+    return `${this.#builds.get(cluster_id)?.build} ${this.#url}`;
+  }
 }
 
 /** Follows RFC 9111 §4.2.1. The result is not positive unless the response may be shared. */

@@ -1,10 +1,12 @@
 /** All that differs between the site Worker and a site process on Node. */
 
+import type { Target } from "../../lib/proxy/candidates.ts";
 import type { Upload } from "../../lib/proxy/payload.ts";
 import type { RequestedPath } from "../../lib/proxy/requested-path.ts";
 import type { Trail } from "../../lib/proxy/trail.ts";
 import type { Answer, Signal, Transport } from "../../lib/proxy/transport.ts";
 import type { AnswerEdit, RequestEdit } from "../../lib/visit/messages.ts";
+import type { Builds } from "../../lib/visit/release.ts";
 import type { Service } from "./catalog.ts";
 import type { Scope } from "./follower.ts";
 import type { SiteVisit } from "./visit.ts";
@@ -21,8 +23,8 @@ export interface Visitor<A extends Answer> {
   whenDone?(listener: () => void): void;
   /** `rewrite` changes a copy of the visitor's headers into those for the cluster. */
   transport(outbound: Outbound, rewrite: RequestEdit, scope: Scope): Transport<A>;
-  /** Gets the cluster's response before it is edited. */
-  answered?(answer: A): void;
+  /** Gets the response of `target` before it is edited. */
+  answered?(answer: A, target: Target): void;
   /** Returns the response with changed headers. */
   edited(answer: A, edit: AnswerEdit): A;
 }
@@ -34,4 +36,6 @@ export interface Outbound {
   readonly path: Pick<RequestedPath, "rest" | "search">;
   /** True if every path of the site leads to this service. */
   readonly isWholeSite: boolean;
+  /** Set while the service's clusters run several builds. */
+  readonly builds?: Builds | undefined;
 }

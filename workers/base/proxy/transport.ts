@@ -44,8 +44,8 @@ export interface Outgoing {
   /** Null if the request may not use tunnels. */
   readonly tunnels: Tunnels | null;
   readonly networks: PrivateNetworks;
-  /** Settings for Cloudflare's cache. Without them, the request bypasses it. */
-  readonly caching?: RequestInitCfProperties | undefined;
+  /** Returns the settings for Cloudflare's cache. Without them, the attempt bypasses it. */
+  readonly caching?: (target: Target) => RequestInitCfProperties | undefined;
   /** Sends a request to an endpoint in another way than through `clusters`. Returns null if it has none. */
   readonly direct?: (
     address: string,
@@ -96,9 +96,11 @@ export class FetchTransport implements Transport<Response> {
     if (length !== null && isTunnelled) headers.set("content-length", String(length));
     const plain = { method, headers, body, signal, redirect: "manual" } as const;
     const init = fence || isFollowed ? ({ ...plain, encodeResponseBody: "manual" } as const) : plain;
+    // The cache would fetch the whole file for a `HEAD`.
+    const caching = method === "HEAD" ? undefined : this.#outgoing.caching?.(target);
     try {
       if (isTunnelled) return await sendThroughTunnel(tunnels, target, path, init, mustProve, fence);
-      const answer = await this.#fetch(address, path, init);
+      const answer = await this.#fetch(address, path, init, caching);
       if (method !== "GET" || !isUndecodableRange(answer, headers)) return answer;
       // A proxy may answer with the whole file (RFC 9110 §14.2), which can be decoded. Later attempts keep the range.
       this.discard(answer);
@@ -110,13 +112,16 @@ export class FetchTransport implements Transport<Response> {
     }
   }
 
-  async #fetch(address: string, path: Outgoing["path"], init: RequestInit): Promise<Response> {
-    const { clusters, caching, direct, networks } = this.#outgoing;
+  async #fetch(
+    address: string,
+    path: Outgoing["path"],
+    init: RequestInit,
+    cf: RequestInitCfProperties = UNCACHED,
+  ): Promise<Response> {
+    const { clusters, direct, networks } = this.#outgoing;
     const to = upstreamUrl(address, path);
     const network = networks.of(address);
     if (network) return network.fetch(to, init);
-    // The cache would fetch the whole file for a `HEAD`, and would answer a probe for a dead cluster.
-    const cf = (init.method !== "HEAD" && caching) || UNCACHED;
     const startedAt = Date.now();
     const answer = await (direct?.(address, to, init, cf) ??
       (clusters ? clusters.fetch(to, init) : fetch(to, { ...init, cf })));

@@ -35,7 +35,8 @@ import {
 } from "../../filters/http/index.ts";
 import { isForwarded } from "../../hub-client/index.ts";
 import { questionOf } from "../routing/route/index.ts";
-import { CANDIDATES } from "./destinations.ts";
+import { CANDIDATES, reachFor } from "./destinations.ts";
+import { releaseAtEdge } from "./release.ts";
 import { getsSecrets, identifyForSecrets } from "./secrets.ts";
 import { affinityOf } from "./sessions.ts";
 import { EdgeSource } from "./source.ts";
@@ -104,7 +105,8 @@ export async function carry(c: Call, proxied: Proxied): Promise<Response> {
       }
     : declared;
   const door = doorOf(env, proxied, call.path, rules, isPublic ? namespace : null);
-  const carried = new ProxiedVisit({ visit, service, rules, source }, door);
+  const release = stated ? () => releaseAtEdge(env, trail, call.query, reachFor(env, isPublic)) : undefined;
+  const carried = new ProxiedVisit({ visit, service, rules, source, release }, door);
   try {
     return await carried.carry();
   } catch (error) {

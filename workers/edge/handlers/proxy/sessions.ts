@@ -42,9 +42,7 @@ export async function pinnedAtEdge(
     const mirror = (await env.mirrored(name.service))?.mirror;
     if (!mirror) return undefined;
     return affinityOf(env, name)?.pinned(value, `${mirror.hubId} ${mirror.version}`, () =>
-      clustersServing(mirror, name.namespace, name.service)
-        .flatMap((cluster) => targetsOf(cluster, reach))
-        .filter(({ url }) => !isTunnel(url) || (reach.mayEnter && env.tunnels)),
+      clustersServing(mirror, name.namespace, name.service).flatMap((cluster) => targetsAtEdge(env, cluster, reach)),
     );
   };
   let target = await find();
@@ -55,6 +53,10 @@ export async function pinnedAtEdge(
   }
   if (!target || !isFiltered(query)) return target;
   return matches(env.sync.held?.mirror.cluster(target.cluster_id), query) ? target : undefined;
+}
+
+export function targetsAtEdge({ tunnels }: EdgeBindings, cluster: ClusterView, reach: Reach): Target[] {
+  return targetsOf(cluster, reach).filter(({ url }) => !isTunnel(url) || (reach.mayEnter && tunnels));
 }
 
 /** `ranked` returns the router's best endpoints. */
@@ -76,7 +78,8 @@ export function standingAtEdge(
   );
 }
 
-function matches(cluster: ClusterView | undefined, query: RouteQuery): boolean {
+/** Whether the caller's filters allow the cluster. */
+export function matches(cluster: ClusterView | undefined, query: RouteQuery): boolean {
   const offered = cluster?.record.services.find(({ name }) => name === query.service);
   if (!cluster || !offered || query.exclude?.includes(cluster.record.clusterId)) return false;
   return applyFilters(readTraits([{ cluster, offered }]), { ...constraintsIn(query), tunnels: true })[0] === null;

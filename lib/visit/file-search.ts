@@ -1,0 +1,91 @@
+/**
+ * Gets a file from another build if the visitor's cluster lacks it. Nothing in a request names the build of its page, which
+ * may have been open for days or come from a cache. So the builds are asked in turn.
+ */
+
+import type { Send } from "../proxy/attempt.ts";
+import type { Target } from "../proxy/candidates.ts";
+import { isFromCache } from "../proxy/ending.ts";
+import { type Call, firstAnswer, type Outcome } from "../proxy/failover.ts";
+import { keyOf } from "../proxy/outliers.ts";
+import { NO_BODY } from "../proxy/payload.ts";
+import type { Answer } from "../proxy/transport.ts";
+import { stickyKeyOf } from "./affinity.ts";
+import { hasFile } from "./build-files.ts";
+import type { VisitContext } from "./proxied-visit.ts";
+import { endpointsByBuild, type Release } from "./release.ts";
+import { healthOf } from "./source.ts";
+
+/** Bounds the requests that a scanner can cause with one of its own. */
+const MAX_BUILDS_ASKED = 3;
+/** A second endpoint of a build is asked only if the first one fails. */
+const MAX_ATTEMPTS = 2;
+
+export interface FileSearch<A> {
+  /** The response of the build that has the file, or null. */
+  readonly found: (Outcome<A> & { readonly answer: A }) | null;
+  /** False if a build that may have the file has not answered. */
+  readonly isComplete: boolean;
+  /** The attempts of the request, including those before the search. */
+  readonly attempts: number;
+}
+
+/** `lacking` is the outcome whose response lacks the file. The search ends with the service's timeout. */
+export async function searchFile<A extends Answer>(
+  { visit, service, source }: VisitContext,
+  release: Release,
+  call: Call<A>,
+  lacking: Outcome,
+): Promise<FileSearch<A>> {
+  const { method, gone, transport, now, limits } = call;
+  const { stats, trail } = source;
+  const health = healthOf(source);
+  const visitor = stickyKeyOf(visit);
+  const own = lacking.target.cluster_id;
+  const byBuild = endpointsByBuild(release, own, Date.now());
+  // A cache may have kept the response of another build.
+  if (!(lacking.answer && isFromCache(lacking.answer))) byBuild.delete(release.builds.get(own)?.build ?? "");
+  const isWithheld = ([first]: readonly Target[]): number =>
+    Number(!first || health.withheldBy(first.cluster_id) !== null);
+  const isEjected = (target: Target): number =>
+    Number(health.endpoints.cautionOf(target, Date.now())?.state === "ejected");
+  // A stopped version comes last, so that it serves only the files that no other has.
+  const builds = [...byBuild.values()].sort((a, b) => isWithheld(a) - isWithheld(b));
+
+  const send: Send<A> = (target, { signal }) =>
+    transport.send(target, signal, { payload: NO_BODY, fence: undefined, needsProof: false });
+  const endsAt = (trail.attempts[0]?.askedAt ?? now()) + limits.timeoutMs;
+  let isComplete = builds.length <= MAX_BUILDS_ASKED;
+  let { attempts } = lacking;
+  for (const endpoints of builds.slice(0, MAX_BUILDS_ASKED)) {
+    const named = endpoints
+      .filter((target) => !stats.outliers.isOut(keyOf(target), true, now(), visitor))
+      .sort((a, b) => isEjected(a) - isEjected(b));
+    const left = { ...limits, timeoutMs: endsAt - now(), maxAttempts: Math.min(MAX_ATTEMPTS, limits.maxAttempts) };
+    if (named.length === 0 || left.timeoutMs <= 0 || gone?.aborted) {
+      isComplete = false;
+      continue;
+    }
+    // The call has no observer and no trail, because a missing file is neither a sample of that build nor a retry.
+    const outcome = await firstAnswer(
+      { method, isUpgrade: false, gone, transport, now, limits: left },
+      NO_BODY,
+      {
+        named: named.slice(0, MAX_ATTEMPTS),
+        others: async () => [],
+        stats: { outliers: stats.outliers },
+        page: visit.path,
+        visitor,
+        mayEject: service.mayEject,
+        budgetOf: service.namespace,
+      },
+      send,
+    );
+    const { answer, ending } = outcome;
+    attempts += outcome.attempts;
+    if (answer && hasFile(answer)) return { found: { ...outcome, answer, attempts }, isComplete, attempts };
+    if (answer) transport.discard(answer);
+    isComplete &&= ending === "answered";
+  }
+  return { found: null, isComplete, attempts };
+}
