@@ -1,5 +1,5 @@
 /** One attempt to send a proxied request to one cluster. */
-import type { Millis } from "../../hub-core/base/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { Target } from "./candidates.ts";
 import { type Ending, endingOf, statusOf } from "./ending.ts";
 import { keyOf } from "./outliers.ts";
@@ -22,8 +22,8 @@ export class Attempt<A extends Answer> {
   readonly askedAt: Millis;
   /** Resolves when the response headers arrive or the attempt fails. Never rejects. */
   readonly ended: Promise<Ended<A>>;
-  /** True if this isolate has ejected the endpoint. */
-  testsEjection = false;
+  /** The delay of a hedge if this isolate has ejected the endpoint, so that the attempt is its trial. */
+  trialMs: DurationMs | null = null;
   /** For the request's `Trail`. An attempt ends with either a status or a failure. */
   status: number | null = null;
   failure: Ending | null = null;

@@ -26,7 +26,7 @@ function needless(rows: Rows): Rows {
 test.each<[string, Rows]>(Object.entries(DECISIONS))("%s always has a verdict, and needs each row", (_, rows) => {
   expect(situations(rows).filter((one) => decide(rows, one) === undefined)).toEqual([]);
   expect(needless(rows)).toEqual([]);
-  expect(needless([...rows, [{ hangs: true }, "hidden"]])).toHaveLength(1);
+  expect(needless([...rows, [{ isDown: true }, "hidden"]])).toHaveLength(1);
 });
 
 test.each<[string, keyof typeof DECISIONS, (facts: Facts) => boolean, unknown]>([
@@ -36,13 +36,6 @@ test.each<[string, keyof typeof DECISIONS, (facts: Facts) => boolean, unknown]>(
   ["nothing follows the last attempt", "retry", (f) => !f.isRepeatable || (f.isExhausted && !f.isHedged), "stop"],
   ["no endpoint gets a write or a stream twice", "resend", (f) => !f.isSafe || f.body === "stream", false],
   ["only a read without a body is hedged", "hedge", (f) => !f.isRead || f.body !== "none", false],
-  [
-    "a session's long poll is not hedged",
-    "hedgeVisitor",
-    (f) => f.hasAffinity && f.isKept && !f.isCutOff && !f.isSilent,
-    false,
-  ],
-  ["leaving a cluster that hangs is free", "hedgeCost", (f) => f.hangs, "free"],
   ["no visitor stays at a closed or stopped cluster", "keep", (f) => /closed|stopped/.test(f.standing), false],
   ["an old failing check moves no visitor", "keep", (f) => f.standing === "failing" && f.isCutOff, true],
   ["a dead cluster does not stay first", "keepEjected", (f) => f.isRefusing, false],

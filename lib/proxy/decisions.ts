@@ -19,18 +19,11 @@ export interface Facts {
   /** A GET or HEAD that is not an upgrade. */
   readonly isRead: boolean;
   readonly hasNext: boolean;
-  /** The cluster has answered nothing since the attempt began, while others have. */
-  readonly hangs: boolean;
-  /** The endpoint has not answered a probe either, or the read is its trial. */
-  readonly isSilent: boolean;
-  /** A hedging delay is set, and this request has not used it yet. */
-  readonly hasDelay: boolean;
-  /** Half of the timeout has passed. */
-  readonly isOverdue: boolean;
   /** The rule of that name in `PassageRules`. */
   readonly resendsReads: boolean;
   /** No region answers, so the catalog may be old. */
   readonly isCutOff: boolean;
+  /** The service has affinity, or the request has a sticky key. */
   readonly hasAffinity: boolean;
   /** The visitor's cookie names this cluster. */
   readonly holdsSession: boolean;
@@ -70,25 +63,10 @@ export const DECISIONS = {
     [{ resendsReads: true, isSafe: true, hasNext: false }, true],
     [{}, false],
   ],
-  /** May a second cluster get the request while the first still has it? */
+  /** May a second cluster get the request while the first still has it? `Hedging` decides when. */
   hedge: [
     [{ isRead: true, body: "none", hasNext: true, isExhausted: false }, true],
     [{}, false],
-  ],
-  /** Is a checked read hedged now? A slow read may be a long poll, which a second cluster would answer with "unknown session". */
-  hedgeVisitor: [
-    [{ isSilent: true }, true],
-    [{ isOverdue: true, hasAffinity: false }, true],
-    // No hub is there to eject an endpoint whose pages hang.
-    [{ isOverdue: true, isCutOff: true }, true],
-    [{ isKept: false }, true],
-    [{}, false],
-  ],
-  /** What does a hedge cost? `spare` leaves half of the budget's reserve for real failures. */
-  hedgeCost: [
-    [{ hangs: true }, "free"],
-    [{ hasDelay: true }, "paid"],
-    [{}, "spare"],
   ],
   /** Does a visitor stay at a cluster? A failing check moves one only if it is current and another cluster passes. */
   keep: [

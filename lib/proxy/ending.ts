@@ -24,6 +24,8 @@ export function isCausedByCluster(ending: Ending): ending is ClusterEnding {
 export const UNSENT: ReadonlySet<number> = new Set([521, 523, 525, 526, 530]);
 /** Standard gateway errors, and Cloudflare's statuses for an origin that disconnected or timed out. */
 const FAILED: ReadonlySet<number> = new Set([502, 503, 504, 520, 522, 524]);
+/** Cloudflare's status for an origin that has accepted a request and does not answer it. */
+export const ORIGIN_TIMEOUT = 524;
 
 const EDGE_FAULTS = ["hub_unreachable", "hub_starting", "hub_left", "region_removed", "overloaded"];
 

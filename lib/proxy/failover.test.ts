@@ -5,7 +5,7 @@ import type { Target } from "./candidates.ts";
 import { type Call, type Choice, firstAnswer } from "./failover.ts";
 import { Outliers } from "./outliers.ts";
 import type { Payload } from "./payload.ts";
-import { Unsent } from "./transport.ts";
+import { type ProbePath, Unsent } from "./transport.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -150,16 +150,63 @@ test("when both fail the next is asked, and when one of two fails the other is w
   expect(await dead.ask()).toMatchObject({ by: "c", attempts: 3 });
 });
 
-test.each([
-  ["answers no probe is hedged after 15 s", "silent", false, { by: "b", attempts: 2, tookMs: 15_010 }],
-  ["answers the probe runs once", 50_000, true, { by: "a", attempts: 1, tookMs: 50_000 }],
-  ["answers only the probe is hedged after half of the timeout", "silent", true, { by: "b", tookMs: 60_010 }],
-] as const)("with a long timeout, a read at a cluster that %s", async (_, a, lives, expected) => {
-  const probe = vi.fn(async () => lives);
+/** No `hedge_after` is set. The servers answer the probes for which `answers` is true, and swallow the others. */
+function probed(answers: (path: string) => boolean = () => false) {
+  const probes: string[] = [];
+  const probe = ({ cluster_id }: Target, { rest }: ProbePath) =>
+    new Promise<boolean>((resolve) => {
+      probes.push(`${cluster_id} /${rest}`);
+      if (answers(`/${rest}`)) resolve(true);
+    });
   const transport = { send: vi.fn(), discard: vi.fn(), tie: vi.fn(), probe };
-  const { ask } = fixture({ a, b: 10 }, { hedgeAfterMs: null, timeoutMs: 120_000, transport });
-  expect(await ask()).toMatchObject(expected);
-  expect(probe).toHaveBeenCalledOnce();
+  return { probes, more: { hedgeAfterMs: null, timeoutMs: 120_000, transport } };
+}
+
+test.each([
+  ["is quick", 900, () => true, 0],
+  ["takes 20 s", 20_000, () => true, 3],
+  ["takes almost the whole timeout", 119_000, () => true, 4],
+  ["takes 20 s behind a firewall that swallows our path", 20_000, (path: string) => path === "/", 4],
+  ["keeps a single worker busy for 3.5 s", 3_500, () => false, 2],
+])("a read that %s runs once", async (_, a, answers, sent) => {
+  const { probes, more } = probed(answers);
+  const { ask, ends } = fixture({ a, b: 10 }, more);
+  expect(await ask()).toMatchObject({ by: "a", attempts: 1 });
+  expect([ends, probes.length]).toEqual([["a answered"], sent]);
+});
+
+test("reads are hedged when their server has answered nothing for 3 s, and share their probes", async () => {
+  const { probes, more } = probed();
+  const { ask } = fixture({ a: "silent", b: 10 }, more);
+  for (const outcome of await Promise.all([ask(), ask(), ask()])) expect(outcome).toMatchObject({ by: "b" });
+  expect(probes).toEqual(["a /.well-known/mpreg-probe", "a /"]);
+  expect(await fixture({ a: "silent", b: 10 }, more).ask()).toMatchObject({ by: "b", tookMs: 4_010 });
+});
+
+test("a read is hedged if its server stops after the first probe", async () => {
+  const { probes, more } = probed(() => probes.length === 1);
+  expect(await fixture({ a: "silent", b: 10 }, more).ask()).toMatchObject({ by: "b", tookMs: 7_010 });
+});
+
+test("an export that keeps single workers busy does not occupy a third copy", async () => {
+  const { ask, asked } = fixture({ a: 25_000, b: 25_000, c: 25_000 }, probed().more);
+  expect([(await ask()).by, asked]).toEqual(["a", ["a", "b"]]);
+});
+
+test.each([
+  [302, 20_000, "a"],
+  [410, 20_000, "a"],
+  [410, "silent", "b"],
+  [200, 20_000, "b"],
+] as const)("if a hedge gets %i and the first server takes %s, the answer is that of %s", async (status, a, by) => {
+  const send: Send<Response> = async (target, control) =>
+    target.cluster_id === "b" ? new Response(null, { status }) : fixture({ a }).about.send(target, control);
+  expect(await fixture({ a, b: 0 }, { ...probed().more, send }).ask()).toMatchObject({ by, answered: true });
+});
+
+test("a read that Cloudflare has ended with 524 is not repeated", async () => {
+  const send = async () => new Response(null, { status: 524 });
+  expect(await fixture({ a: 0, b: 0 }, { send }).ask()).toMatchObject({ by: "a", attempts: 1 });
 });
 
 test("a hanging cluster is ejected, and its trial request is hedged", async () => {
@@ -251,7 +298,7 @@ test("the end of an attempt carries its response, which may come from a cache", 
 
 test("hedging past a hanging cluster costs no retry budget", async () => {
   const budget = new Budget({ max: 0, perSecond: 0 });
-  const more = { budget, hedgeAfterMs: null, outliers: new Outliers() };
+  const more = { ...probed().more, budget, outliers: new Outliers() };
   const hangs = fixture({ a: "silent", b: 10 }, more);
   const waiting = Array.from({ length: 100 }, () => hangs.ask());
   await fixture({ b: 25_000 }, more).ask();
@@ -354,8 +401,8 @@ test("hanging clusters share one deadline, and a read still finds a working one"
       answered: false,
       tookMs: 30_000,
     });
-  const found = fixture({ a: "silent", b: "silent", c: 10 }, { hedgeAfterMs: null });
-  expect(await found.ask()).toMatchObject({ by: "c", attempts: 3, tookMs: 22_510 });
+  const found = fixture({ a: "silent", b: "silent", c: 10 }, probed().more);
+  expect(await found.ask()).toMatchObject({ by: "c", attempts: 3 });
 });
 
 test("an idle long poll counts against a cluster only if that cluster answers nothing while others do", async () => {
@@ -382,7 +429,7 @@ test("an idle long poll counts against a cluster only if that cluster answers no
     )[0],
   ).toEqual({ cluster_id: "a", url: "http://x" });
   const hangs = poll({ b: 10 });
-  for (let i = 0; i < 3; i++) await hangs.ask();
+  for (let i = 0; i < 3; i++) await Promise.all([hangs.ask(), fixture({ b: 10 }, { outliers }).ask()]);
   expect(hangs.ends.filter((end) => end === "a failed")).toHaveLength(3);
   expect(
     outliers.order(

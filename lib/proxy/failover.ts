@@ -10,8 +10,9 @@ import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts
 import { Attempt, type Ended, type Send } from "./attempt.ts";
 import { Candidates, type Ranking, type Target } from "./candidates.ts";
 import { DECISIONS, decide, isSafe, mayRepeat } from "./decisions.ts";
-import { endingOf, isCausedByCluster, isFailure, isFromCache, isOfCloudflare } from "./ending.ts";
-import type { Circumstances, Outliers } from "./outliers.ts";
+import { endingOf, isCausedByCluster, isFailure, isFromCache, isOfCloudflare, ORIGIN_TIMEOUT } from "./ending.ts";
+import { Hedging, type ReadAdvice } from "./hedging.ts";
+import type { Circumstances } from "./outliers.ts";
 import { isSpent, mayAwaitClient, mayBeIdle, type Payload, uploadMs } from "./payload.ts";
 import type { Result } from "./spilling/queues.ts";
 import type { Trail } from "./trail.ts";
@@ -19,8 +20,6 @@ import type { Answer, BodyEnd, Restarting, Signal, Transport } from "./transport
 
 /** The budget refills within a minute, so that it recovers on an edge with little traffic. */
 export const PROXY_RETRIES: BudgetOptions = { max: 50, perSecond: 50 / 60 };
-/** The fraction of the budget that a speculative retry, such as a hedge, may not use. */
-export const KEPT_FOR_FAILURES = 0.5;
 /** The visitors of each namespace have a budget. All other requests of this isolate or process share one. */
 const budgets = new BoundedMap<string | undefined, Budget>(256);
 
@@ -62,22 +61,9 @@ export interface Choice extends Ranking, Circumstances {
   mayRetry?(): boolean;
   /** True if the first endpoint gets a read only as a test, so that the next one repeats it after any error. */
   readonly beginsWithTrial?: boolean;
-  /** Without it, `watchSilence` times the hedge of a read, and the first response wins. */
-  readonly hedging?: Hedging | undefined;
+  readonly hedging?: ReadAdvice | undefined;
   /** Called after each attempt, unless the client has disconnected. */
   judged?(target: Target, how: AttemptEnd): void;
-}
-
-export type Waiting = Pick<Attempt<Answer>, "target" | "key" | "askedAt" | "testsEjection">;
-
-export interface Hedging {
-  /** The time until `isDue` is asked next. A `hedgeAfter` of the limits replaces it. */
-  patienceMs(slow: Waiting, waitedMs: DurationMs): DurationMs;
-  isDue(slow: Waiting, waitedMs: DurationMs): boolean;
-  /** Whether the client should keep waiting for `open`, although its hedge has got this response. */
-  outranks(open: Waiting, answer: Answer): boolean;
-  /** Whether an endpoint that does not know the client might give this response. */
-  mayLackSession(answer: Answer): boolean;
 }
 
 export interface AttemptEnd extends Ended<Answer> {
@@ -101,14 +87,6 @@ export interface Outcome<A = Answer> extends Ended<A> {
   readonly judgeEnd?: ((end: BodyEnd) => void) | undefined;
 }
 
-/** Lower bound of the default hedging delay. */
-const MIN_HEDGE_MS: DurationMs = 50;
-/** Any response after this time shows that the endpoint lives, so the long polls of a busy one send few probes. */
-const SIGN_AFTER_MS: DurationMs = 5_000;
-const PROBE_AFTER_MS: DurationMs = 10_000;
-const SILENT_AFTER_MS: DurationMs = 15_000;
-/** How often a request whose hedge has lost checks whether its own endpoint is still worth waiting for. */
-const HELD_MS: DurationMs = 1_000;
 const TOO_MANY_REQUESTS = 429;
 const UNAVAILABLE = 503;
 
@@ -121,9 +99,9 @@ export async function firstAnswer<A extends Answer>(
   budget: Budget = budgetOf(choice),
 ): Promise<Outcome<A>> {
   const { method, isUpgrade, gone, transport, now } = call;
-  const { maxAttempts, timeoutMs, hedgeAfter } = call.limits;
-  const { outliers, queues, times } = choice.stats;
-  const { hedging } = choice;
+  const { maxAttempts, timeoutMs } = call.limits;
+  const { outliers, queues } = choice.stats;
+  const hedging = new Hedging(call, choice);
   const startedAt = now();
   budget.earn(call.limits.retryPart);
   const leftMs = (): DurationMs => {
@@ -131,12 +109,10 @@ export async function firstAnswer<A extends Answer>(
     return Math.max(startedAt, movedAt) + timeoutMs + uploadMs(payload) - now();
   };
   const isRead = !isUpgrade && ["GET", "HEAD"].includes(method);
-  const timing = hedging ?? (isRead ? watchSilence(call, outliers, startedAt) : undefined);
   const mayTry = payload.kind !== "stream" && !isUpgrade && isSafe(method) && !call.isAnsweredOnce;
   const candidates = new Candidates(choice, now, mayTry);
   if (candidates.beginsDown) await candidates.decideAgain();
   const spilledFrom = candidates.spill(payload.kind !== "stream" || payload.grpc?.isBrief === true);
-  let hedgeAfterMs = hedgeAfter === "p95" ? (times?.p95 ?? null) : hedgeAfter;
   const asked: ClusterId[] = [];
   let unsent = 0;
   let running: Attempt<A>[] = [];
@@ -151,9 +127,7 @@ export async function firstAnswer<A extends Answer>(
       candidates.next(running.length > 0 || asked.length - unsent >= maxAttempts - 1 ? asked.at(-1) : undefined);
     asked.push(target.cluster_id);
     const attempt = new Attempt(target, send, now(), transport.control?.());
-    const trialMs = outliers.asked(attempt.key, attempt.askedAt, choice.visitor);
-    attempt.testsEjection = trialMs !== null;
-    if (trialMs !== null && !hedging) hedgeAfterMs = trialMs;
+    attempt.trialMs = outliers.asked(attempt.key, attempt.askedAt, choice.visitor);
     const isGuest = spilledFrom !== undefined && asked.length === 1;
     const ticket = queues?.sent(target, choice.spillable?.page ?? "", isGuest, attempt.askedAt);
     void attempt.ended.then((ended) => {
@@ -188,23 +162,15 @@ export async function firstAnswer<A extends Answer>(
     for (;;) {
       const { hasNext } = candidates;
       const mayHedge = decide(DECISIONS.hedge, { isRead, body: payload.kind, hasNext, isExhausted: isExhausted() });
-      const slow = running.at(-1) as Attempt<A>;
-      const checkMs =
-        mayHedge && hedgeAfterMs === null ? (timing?.patienceMs(slow, now() - slow.askedAt) ?? null) : null;
-      const hedgeMs = mayHedge ? (hedgeAfterMs ?? checkMs ?? Math.max(MIN_HEDGE_MS, leftMs() / 2)) : null;
-      const first = await firstEnded(running, held ? HELD_MS : hedgeMs, leftMs);
+      const first = await firstEnded(running, held || mayHedge ? hedging.patienceMs(running) : null, leftMs);
       if (first === null && held) {
-        if (!hedging?.outranks(running[0] as Attempt<A>, held.answer)) release();
+        if (!hedging.outranks(running[0] as Attempt<A>, held.answer)) release();
         continue;
       }
       if (first === null) {
-        const waitedMs = now() - slow.askedAt;
-        if (checkMs !== null && !timing?.isDue(slow, waitedMs)) continue;
-        const hangs = running.some(({ key, askedAt }) => outliers.isSilent(key, askedAt));
-        const hasDelay = hedgeAfterMs !== null || (checkMs !== null && waitedMs < timeoutMs / 2);
-        const cost = decide(DECISIONS.hedgeCost, { hangs, hasDelay });
-        hedgeAfterMs = null;
-        if (cost === "free" || budget.take(now(), cost === "paid" ? 0 : KEPT_FOR_FAILURES)) ask();
+        if (!hedging.isDue(running)) continue;
+        // Leaving an endpoint that hangs while others answer adds no load.
+        if (running.some(({ key, askedAt }) => outliers.isSilent(key, askedAt)) || budget.take(now())) ask();
         continue;
       }
       const { attempt, ended } = first;
@@ -216,14 +182,14 @@ export async function firstAnswer<A extends Answer>(
       const hasFailedTrial =
         isTrial &&
         answer !== null &&
-        (ended.ending === "erred" || (call.isAnsweredOnce === true && hedging?.mayLackSession(answer) === true));
+        (ended.ending === "erred" || (call.isAnsweredOnce === true && hedging.mayMislead(answer)));
       // The usual case needs no decision.
       if (ended.ending === "answered" && asked.length === 1 && !hasFailedTrial)
         return { target: attempt.target, attempts: 1, tried: asked, ending: "answered", answer, judgeEnd, spilledFrom };
       const [open] = running;
       running = running.filter((other) => other !== attempt);
       const isFinal = ended.ending === "answered" || ended.ending === "erred";
-      if (answer && isFinal && open && open !== attempt && hedging?.outranks(open, answer)) {
+      if (answer && isFinal && open && open !== attempt && hedging.outranks(open, answer)) {
         if (held) transport.discard(answer);
         held ??= { attempt, answer };
         continue;
@@ -231,6 +197,8 @@ export async function firstAnswer<A extends Answer>(
       if (mayRepeat(method, ended.ending) && ended.ending !== "timeout") release();
       if (ended.ending === "unsent") unsent += 1;
       if (call.isAnsweredOnce && !isTrial && answer && !isOfCloudflare(answer)) isAnswered = true;
+      // Cloudflare has ended a slow request, and would end it at the next cluster too.
+      if (answer?.status === ORIGIN_TIMEOUT && !isTrial) isAnswered = true;
       const next = decide(DECISIONS.retry, {
         ending: ended.ending,
         isRepeatable: (mayRepeat(method, ended.ending) || hasFailedTrial) && !isSpent(payload) && !gone?.aborted,
@@ -251,7 +219,8 @@ export async function firstAnswer<A extends Answer>(
       }
       if (next !== "wait" && (!mayAsk || gone?.aborted)) {
         for (const other of running) {
-          other.cancel(now() - other.askedAt < timeoutMs / 2 ? "late" : "timeout");
+          if (answer) hedging.noteOvertaken(other, attempt);
+          other.cancel("late");
           void other.ended.then(discard);
         }
         const tried = asked.slice(0, asked.lastIndexOf(attempt.target.cluster_id) + 1);
@@ -309,35 +278,6 @@ function judge(
   const isDoubtful = isEjected || (!mayBeTheClient && ["unsent", "broken", "failed"].includes(ending));
   if (ending === "answered") times?.add(tookMs);
   choice.judged?.(target, { ending, tookMs, answer, isEjected, isDoubtful });
-}
-
-/**
- * Times the hedge of a read without `hedging`. Half of a long timeout is too late at an endpoint that has stopped, and a
- * shorter time would repeat healthy slow reads. A probe tells the two apart. Returns undefined for a short timeout.
- */
-function watchSilence<A extends Answer>(
-  { limits: { timeoutMs }, transport, now }: Call<A>,
-  outliers: Outliers,
-  startedAt: Millis,
-): Pick<Hedging, "patienceMs" | "isDue"> | undefined {
-  if (!transport.probe || timeoutMs / 2 <= SILENT_AFTER_MS) return undefined;
-  const overdueMs = ({ askedAt }: Waiting): DurationMs => (startedAt + timeoutMs - askedAt) / 2;
-  let probed: Waiting | undefined;
-  return {
-    patienceMs(slow, waitedMs) {
-      const marks = [PROBE_AFTER_MS, SILENT_AFTER_MS, overdueMs(slow)].filter((ms) => ms > waitedMs);
-      const halfOfRestMs = Math.max(MIN_HEDGE_MS, overdueMs(slow) - waitedMs / 2);
-      return marks.length > 0 ? Math.ceil(Math.min(...marks) - waitedMs) : halfOfRestMs;
-    },
-    isDue(slow, waitedMs) {
-      if (waitedMs >= overdueMs(slow)) return true;
-      if (waitedMs < PROBE_AFTER_MS || outliers.hasRespondedSince(slow.key, slow.askedAt + SIGN_AFTER_MS)) return false;
-      if (probed === slow) return waitedMs >= SILENT_AFTER_MS;
-      probed = slow;
-      void transport.probe?.(slow.target).then((lives) => lives && outliers.noteProbeAnswered(slow.key, now()));
-      return false;
-    },
-  };
 }
 
 /**

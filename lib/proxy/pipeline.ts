@@ -4,7 +4,7 @@ import { Fence } from "../single-active/fence.ts";
 import type { LeaseKeeper, LeaseSource } from "../single-active/lease-keeper.ts";
 import type { Send } from "./attempt.ts";
 import { DECISIONS, decide, isSafe, mayRepeat } from "./decisions.ts";
-import { hasFiniteBody, isFinalStatus, isOfCloudflare, statusOf } from "./ending.ts";
+import { hasFiniteBody, isFinalStatus, isOfCloudflare, ORIGIN_TIMEOUT, statusOf } from "./ending.ts";
 import { type Call, type Choice, firstAnswer, type Outcome } from "./failover.ts";
 import { keyOf } from "./outliers.ts";
 import { type BodyFault, isSpent, NO_BODY, type Payload, payloadOf, type Upload } from "./payload.ts";
@@ -52,8 +52,6 @@ export type Failure = BodyFault | Untried | "unreachable" | "broken" | "timeout"
 
 /** How many leases a request may use, because one can end under it. */
 const MAX_LEASES = 3;
-/** Cloudflare's status for an origin that has accepted a request and does not answer it. */
-const ORIGIN_TIMEOUT = 524;
 const GATEWAY_TIMEOUT = 504;
 
 export async function forward<A extends Answer, R>(passage: Passage<A, R>): Promise<R> {
@@ -101,7 +99,8 @@ async function awaitFence({ keeper, source }: Leases): Promise<Fence | undefined
 function senderOf<A extends Answer>(passage: Passage<A>, payload: Payload, choice: Choice, fence?: Fence): Send<A> {
   const { method, transport, now } = passage;
   const { resendsReads } = passage.rules;
-  const { named, stats, hasAffinity = false, isLastResort } = choice;
+  const { named, stats, isLastResort } = choice;
+  const hasAffinity = Boolean(choice.hasAffinity || choice.spillable?.sticky);
   const facts = { resendsReads, hasAffinity, isSafe: isSafe(method), body: payload.kind, hasNext: named.length > 1 };
   const mustKnow = isLastResort || payload.kind === "stream" || !facts.isSafe;
   const broken = payload.kind === "stream" ? payload.broken : null;

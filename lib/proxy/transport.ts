@@ -3,6 +3,7 @@ import type { HeaderReader } from "../http/request-head.ts";
 import type { Fence } from "../single-active/fence.ts";
 import type { Target } from "./candidates.ts";
 import type { Payload } from "./payload.ts";
+import type { RequestedPath } from "./requested-path.ts";
 
 /** The head of a cluster's response. The pipeline never touches the body. */
 export interface Answer {
@@ -46,8 +47,10 @@ export type Watch = (close: () => void) => () => void;
  */
 export type BodyEnd = "complete" | "cut" | "stalled" | "abandoned" | "left";
 
+export type ProbePath = Pick<RequestedPath, "rest" | "search">;
+
 /** No application knows this path, so a request for it has no effect. */
-export const PROBE_PATH = { rest: ".well-known/mpreg-probe", search: "" };
+export const PROBE_PATH: ProbePath = { rest: ".well-known/mpreg-probe", search: "" };
 /** A probe has these headers of its request. Without them, Django takes it for an attack and mails its admins. */
 export const PROBE_HEADERS = ["x-forwarded-host", "x-forwarded-proto"];
 /** A probe is given up after this time. */
@@ -60,8 +63,8 @@ export const STALL_BYTES = 256;
 export interface Transport<A extends Answer> {
   /** Rejects with `Unsent` if the request has certainly not left. `signal` also ends a response that has begun. */
   send(target: Target, signal: AbortSignal, sending: Sending): Promise<A>;
-  /** Sends a request of its own, and resolves to whether the endpoint has answered it in any way. Never rejects. */
-  probe?(target: Target): Promise<boolean>;
+  /** Sends a `HEAD`, and resolves to whether the server has reacted, if only by closing the connection. Never rejects. */
+  probe?(target: Target, path: ProbePath): Promise<boolean>;
   /** Makes the controller of an attempt, if the runtime's own is expensive. */
   control?(): AbortController;
   /** Frees a response that the client will not get. */

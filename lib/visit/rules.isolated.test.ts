@@ -268,10 +268,16 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" |
     false,
   ],
   slowRead: [
-    async (rules) => (await waited(carry(rules, { ...SILENT, atA: () => after(2_000) }))).tried,
-    "ab",
-    "ab",
-    "a",
+    async (rules) => {
+      const link = { ...SILENT, visit: { search: "?token=1" }, atA: () => after(10_000) };
+      const startedAt = Date.now();
+      const answeredAt = carry(rules, link).then(() => Date.now());
+      await vi.advanceTimersByTimeAsync(LIMITS.timeoutMs);
+      return (await answeredAt) - startedAt >= 10_000 ? "first" : "hedge";
+    },
+    "first",
+    "first",
+    "hedge",
   ],
   tellsPagesApart: [
     async (rules) => {
@@ -365,7 +371,7 @@ test.each([
   ["a site", SITE_RULES],
   ["mpreg.fetch", FETCH_RULES],
 ])("behind %s, a read with credentials leaves a silent endpoint", async (_, rules: Rules) => {
-  const scene = { ...SILENT, headers: { cookie: "session=1" }, atA: () => after(4_000) };
+  const scene = { ...SILENT, headers: { cookie: "session=1" }, atA: () => after(10_000) };
   expect((await waited(carry(rules, scene))).tried).toBe("ab");
 });
 

@@ -1,56 +1,40 @@
-/**
- * Decides when a read that has no response yet also goes to a second endpoint. Time alone cannot tell a long poll or an
- * export from an endpoint that has stopped, so the read sends a probe, which a living endpoint answers at once.
- */
+/** Gives the pipeline's `Hedging` the facts about a visitor's read. */
 
-import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
-import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { Target } from "../proxy/candidates.ts";
-import { DECISIONS, decide } from "../proxy/decisions.ts";
-import type { Call, Hedging, Waiting } from "../proxy/failover.ts";
-import type { Outliers } from "../proxy/outliers.ts";
+import type { Call } from "../proxy/failover.ts";
+import { FIRST_PROBE_MS, LOST_AFTER_MS, RECONSIDER_MS, type ReadAdvice } from "../proxy/hedging.ts";
+import { SILENCE_MS, type Waiting } from "../proxy/silence.ts";
 import type { Answer } from "../proxy/transport.ts";
+import { sleep } from "../waits.ts";
 import type { VisitContext } from "./proxied-visit.ts";
-import { healthOf } from "./source.ts";
+import { type HealthSource, healthOf } from "./source.ts";
 import { kindOf } from "./visit.ts";
 
-/** The first probe leaves after this time. With its answer and a peer's page, a visitor loses less than a second. */
-const PROBE_AFTER_MS: DurationMs = 500;
-/** A probe gets this time for its answer, plus the round trip and the service's usual time. */
-const PROBE_MS: DurationMs = 200;
-/** How often a read that keeps waiting checks whether its cluster has failed meanwhile. */
-const RECONSIDER_MS: DurationMs = 2_000;
-/** A peer may lack the session and still answer 200, so a short pause must not send a session's read there. */
-const SESSION_SILENCE_MS: DurationMs = 3_000;
-const MAX_ENDPOINTS = 128;
-const NOT_MODIFIED = 304;
+/** The parameters of sign-in links and of OAuth's callback. Their page for a second use often has the status 200. */
+const ONE_TIME_PARAMETER = /[?&](?:(?:\w+_)?token|code)=/i;
 
-/** When each endpoint has last got a probe, which the reads of an isolate share. A service's outliers outlast the catalog. */
-const probedAt = new WeakMap<Outliers, BoundedMap<string, Millis>>();
+/** A busy single worker would fail the check too, and lose its writes and sessions. A server that has stopped must lose them within 15 s. */
+const CHECK_AFTER_MS: DurationMs = 8_000;
 
 /** The part of the request's choice that a slow read consults. */
 interface Chosen {
   readonly named: readonly Target[];
   /** True if the first of `named` is doubted. */
   readonly beginsWithTrial: boolean;
-  readonly hasAffinity: boolean;
   /** Whether the visitor's cookie names the endpoint. */
   holdsSession(target: Target): boolean;
-  /** False once the endpoint has failed its check or was ejected, and another one can take over. */
+  /** False if the visitor should leave the endpoint, and another one can take over. */
   isKept(target: Target): boolean;
 }
 
 /** `isAnsweredOnce` marks a read with credentials. */
-type Read = Pick<Call<Answer>, "transport" | "isAnsweredOnce">;
+type Read = Pick<Call<Answer>, "isAnsweredOnce">;
 
-export class SlowRead implements Hedging {
+export class SlowRead implements ReadAdvice {
   readonly #context: VisitContext;
   readonly #read: Read;
   readonly #choice: Chosen;
-  /** The probe that was sent for this attempt, and how long the attempt had waited by then. */
-  #probed: { readonly slow: Waiting; readonly sentAt: Millis; readonly afterMs: DurationMs } | undefined;
-  /** The attempt whose endpoint has been reported. */
-  #reported: Waiting | undefined;
 
   constructor(context: VisitContext, read: Read, choice: Chosen) {
     this.#context = context;
@@ -58,129 +42,64 @@ export class SlowRead implements Hedging {
     this.#choice = choice;
   }
 
-  patienceMs(slow: Waiting, waitedMs: DurationMs): DurationMs {
-    const probe = this.#probed?.slow === slow && this.#isUnanswered ? this.#probed : null;
-    const marks = [
-      this.#isTrial(slow) ? PROBE_AFTER_MS : this.#firstProbeMs,
-      probe ? probe.sentAt - slow.askedAt + this.#probeMs(slow.target) : 0,
-      this.#choice.holdsSession(slow.target) ? SESSION_SILENCE_MS : 0,
-      RECONSIDER_MS * (1 + Math.floor(waitedMs / RECONSIDER_MS)),
-      this.#context.service.limits.timeoutMs / 2,
-    ];
-    return Math.ceil(Math.min(...marks.filter((ms) => ms > waitedMs)) - waitedMs);
+  /** Each long poll would otherwise cause probes and calls to the hubs. */
+  get firstProbeMs(): DurationMs {
+    return this.#isSlowByNature ? LOST_AFTER_MS : Math.max(FIRST_PROBE_MS, 2 * this.#health.endpoints.usualMs);
   }
 
-  isDue(slow: Waiting, waitedMs: DurationMs): boolean {
-    const { service, source } = this.#context;
-    const isSilent = this.#watch(slow, waitedMs);
-    return decide(DECISIONS.hedgeVisitor, {
-      isSilent: isSilent && (!this.#choice.holdsSession(slow.target) || waitedMs >= SESSION_SILENCE_MS),
-      isCutOff: healthOf(source).isCutOff,
-      isOverdue: waitedMs >= service.limits.timeoutMs / 2,
-      isKept: !healthOf(source).watchesReads || this.#choice.isKept(slow.target),
-      hasAffinity: this.#choice.hasAffinity,
+  get mayProbe(): boolean {
+    return !this.#health.endpoints.cautioned.some(({ isOverloaded }) => isOverloaded);
+  }
+
+  get mayBeUsedUp(): boolean {
+    return ONE_TIME_PARAMETER.test(this.#context.visit.search);
+  }
+
+  /** A session stays with an endpoint that only this isolate has ejected. */
+  isTrial({ target, trialMs }: Waiting): boolean {
+    const choice = this.#choice;
+    const isTested =
+      (trialMs !== null && !choice.holdsSession(target)) || (choice.beginsWithTrial && target === choice.named[0]);
+    return isTested && !this.#isSlowByNature;
+  }
+
+  /** A release or an operator may also take visitors from an endpoint, but it still finishes their reads. */
+  hasFailed({ target }: Waiting, waitedMs: DurationMs): boolean {
+    const health = this.#health;
+    if (waitedMs >= (this.#isSlowByNature ? LOST_AFTER_MS : RECONSIDER_MS)) health.keepFresh();
+    const isAtFault =
+      health.standing(target.cluster_id) === "failing" ||
+      health.endpoints.cautionOf(target, Date.now())?.state === "ejected";
+    return isAtFault && !this.#choice.isKept(target);
+  }
+
+  /** Unanswered probes alone request no check. A peer has shown that this read needs no such time. */
+  overtaken({ target, key, askedAt }: Waiting): void {
+    const health = this.#health;
+    const now = Date.now();
+    const reporting = sleep(Math.max(0, askedAt + CHECK_AFTER_MS - now)).then(() => {
+      if (this.#context.source.stats.outliers.hasRespondedSince(key, now - SILENCE_MS)) return;
+      health.reportUnreachable(target);
+      health.keepFresh();
     });
+    health.keep(reporting);
   }
 
-  outranks(open: Waiting, answer: Answer): boolean {
-    const { service, source } = this.#context;
-    if (!this.mayLackSession(answer) || this.#isTrial(open)) return false;
-    const waitedMs = Date.now() - open.askedAt;
-    const isLost = this.#watch(open, waitedMs) && healthOf(source).isCutOff && waitedMs >= service.limits.timeoutMs / 2;
-    return !isLost && this.#choice.isKept(open.target);
-  }
-
-  /** A peer that does not know the visitor refuses the read, redirects it to a login, or replaces the session's cookie. */
-  mayLackSession({ status, headers }: Answer): boolean {
-    // A session may also be named in the URL.
-    if (status >= 400) return true;
+  replacesCookie({ headers }: Answer): boolean {
     if (!this.#read.isAnsweredOnce) return false;
     const given = this.#context.visit.headers.get("cookie")?.split(/\s*;\s*/) ?? [];
     // Several `Set-Cookie` lines are joined by commas. The date in an attribute has no `=` after its comma.
     const set = headers.get("set-cookie")?.match(/(?<=^|,\s*)[^\s=,;]+=[^,;]*/g) ?? [];
-    const replaces = (pair: string): boolean =>
-      !given.includes(pair) && given.some((own) => own.startsWith(pair.slice(0, pair.indexOf("=") + 1)));
-    return (status >= 300 && status !== NOT_MODIFIED) || set.some(replaces);
-  }
-
-  /** Probes the endpoint, has it checked, and asks for the hubs' findings, as far as that is due. Returns whether it is silent. */
-  #watch(slow: Waiting, waitedMs: DurationMs): boolean {
-    const health = healthOf(this.#context.source);
-    // A long poll would cause a probe each time.
-    if (this.#isSlowByNature || !health.watchesReads) return false;
-    // The probe of an overloaded endpoint would wait in its queue.
-    const mayProbe =
-      this.#read.transport.probe !== undefined &&
-      (health.endpoints.isJudged || health.isCutOff) &&
-      !health.endpoints.cautioned.some(({ isOverloaded }) => isOverloaded);
-    const isSilent = this.#isTrial(slow)
-      ? waitedMs >= PROBE_AFTER_MS
-      : mayProbe && waitedMs >= this.#firstProbeMs && this.#isSilent(slow, waitedMs);
-    if (waitedMs < RECONSIDER_MS) return isSilent;
-    if (this.#reported !== slow && (mayProbe ? isSilent : waitedMs < 2 * RECONSIDER_MS && !this.#hasResponded(slow))) {
-      this.#reported = slow;
-      health.reportUnreachable(slow.target);
-    }
-    health.keepFresh();
-    return isSilent;
-  }
-
-  /** A session stays with an endpoint that only this isolate has ejected. */
-  #isTrial({ target, testsEjection }: Waiting): boolean {
-    const choice = this.#choice;
-    return (testsEjection && !choice.holdsSession(target)) || (choice.beginsWithTrial && target === choice.named[0]);
-  }
-
-  /** Probes again whenever the wait has grown fourfold, because an endpoint may also stop during a slow request. */
-  #isSilent(slow: Waiting, waitedMs: DurationMs): boolean {
-    if (this.#probed?.slow !== slow || (!this.#isUnanswered && waitedMs >= 4 * this.#probed.afterMs))
-      this.#probed = { slow, sentAt: this.#probe(slow, slow.askedAt + waitedMs / 2), afterMs: waitedMs };
-    return this.#isUnanswered && Date.now() - this.#probed.sentAt >= this.#probeMs(slow.target);
-  }
-
-  /** Sends a probe, unless the endpoint has responded or got one after `since`. Returns the time from which a response counts. */
-  #probe({ target, key }: Waiting, since: Millis): Millis {
-    const { source } = this.#context;
-    const { outliers } = source.stats;
-    const times = probedAt.get(outliers) ?? new BoundedMap(MAX_ENDPOINTS);
-    const last = times.get(key) ?? 0;
-    const now = Date.now();
-    if (outliers.hasRespondedSince(key, since)) return since;
-    if (since <= last && last <= now) return last;
-    probedAt.set(outliers, times);
-    times.renew(key, now);
-    const noting = this.#read.transport.probe?.(target).then((isAnswered) => {
-      if (isAnswered) outliers.noteProbeAnswered(key, Date.now());
-    });
-    if (noting) healthOf(source).keep(noting);
-    return now;
-  }
-
-  get #isUnanswered(): boolean {
-    const probed = this.#probed;
-    return (
-      probed !== undefined && !this.#context.source.stats.outliers.hasRespondedSince(probed.slow.key, probed.sentAt)
+    return set.some(
+      (pair) => !given.includes(pair) && given.some((own) => own.startsWith(pair.slice(0, pair.indexOf("=") + 1))),
     );
   }
 
-  #hasResponded({ key }: Waiting): boolean {
-    return this.#context.source.stats.outliers.respondedRecently(key, Date.now());
-  }
-
-  get #usualMs(): DurationMs {
-    return healthOf(this.#context.source).endpoints.usualMs;
+  get #health(): HealthSource {
+    return healthOf(this.#context.source);
   }
 
   get #isSlowByNature(): boolean {
-    return healthOf(this.#context.source).endpoints.isSlowByNature(kindOf(this.#context.visit));
-  }
-
-  get #firstProbeMs(): DurationMs {
-    return Math.max(this.#isSlowByNature ? RECONSIDER_MS : PROBE_AFTER_MS, 2 * this.#usualMs);
-  }
-
-  /** An application may render a page for the probe's path too. */
-  #probeMs({ expected_latency_ms: latencyMs = 0 }: Target): DurationMs {
-    return PROBE_MS + 2 * (latencyMs ?? 0) + 1.5 * this.#usualMs;
+    return this.#health.endpoints.isSlowByNature(kindOf(this.#context.visit));
   }
 }

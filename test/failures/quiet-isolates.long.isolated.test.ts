@@ -201,29 +201,29 @@ describe("a copy fails", () => {
       expectVisits(visits, "500 dublin", ["dublin"]);
   });
 
-  test("if it is silent, a read has another copy's page within a second, and a write gets 504 after 2 minutes", async () => {
+  test("if it is silent, a read has another copy's page within 5 s, and a write gets 504 after 2 minutes", async () => {
     const [writes, ...reads] = await stage.play([post, get, signedIn], [nearCopy({ isFrozen: true })]);
-    for (const visits of reads) expectVisits(visits, "200 virginia", BOTH, [500, 1_000]);
+    for (const visits of reads) expectVisits(visits, "200 virginia", BOTH, [4_000, 5_000]);
     expectVisits(writes, "504 cluster_timeout", ["dublin"], around(2 * MINUTE_MS));
   });
 
   test("if it drops all packets, a write goes to the next copy after Cloudflare's 522", async () => {
     const [reads, writes] = await stage.play([get, post], [nearCopy({ link: "drops" })]);
-    expectVisits(reads, "200 virginia", BOTH, [500, 1_000]);
+    expectVisits(reads, "200 virginia", BOTH, [4_000, 5_000]);
     expectVisits(writes, "200 virginia", BOTH, around(19_000));
   });
 
-  test("if only its pages hang, a read goes to the next copy after a minute, and a write gets 504 after 2 minutes", async () => {
+  test("if only its pages hang, a read goes to the next copy once the hubs have ejected it, and a write gets 504 after 2 minutes", async () => {
     const [reads, writes] = await stage.play([get, post], [nearCopy({ doPagesHang: true })]);
-    expectVisits(reads, "200 virginia", BOTH, around(MINUTE_MS));
+    expectVisits(reads, "200 virginia", BOTH, [2_000, MINUTE_MS]);
     expectVisits(writes, "504 cluster_timeout", ["dublin"], around(2 * MINUTE_MS));
   });
 
-  test("plain /proxy waits 15 s if it is silent", async () => {
+  test("plain /proxy waits as long as a visit if it is silent", async () => {
     const headers = { "x-mpreg-position": "51.5,0" };
     const proxy: Act<Outcome> = (isolate) => isolate.api("/proxy/checkout/", "GET", undefined, headers);
     const [reads] = await stage.play([proxy], [nearCopy({ isFrozen: true })], UNCACHED);
-    expectVisits(reads, "200 virginia", BOTH, around(15_000), UNCACHED);
+    expectVisits(reads, "200 virginia", BOTH, [4_000, 5_000], UNCACHED);
   });
 
   test.each<[string, Fault]>([
@@ -238,7 +238,7 @@ describe("a copy fails", () => {
   describe.each(UNCACHED)("after one visit to an isolate that is $name", (kind) => {
     test.each<[string, Fault, DurationMs]>([
       ["a refused read", { link: "refuses" }, 2_000],
-      ["a read of a silent copy", { isFrozen: true }, 13_000],
+      ["a read of a silent copy", { isFrozen: true }, 19_000],
     ])("%s makes the hubs check the copy at once", async (_, fault, withinMs) => {
       const afterCheck: Act<string> = async (isolate) => {
         await stage.nextCheck();

@@ -7,7 +7,7 @@ const CRITICAL = { record: { state: "critical" } } as const;
 const POST = { method: "POST", body: "order" };
 const status = (code: number) => (): Response => new Response("own page", { status: code });
 const breaks = (): Promise<Response> => Promise.reject(new Error("Network connection lost."));
-const isProbe = ({ url }: Request): boolean => url.endsWith("/.well-known/mpreg-probe");
+const isProbe = ({ method }: Request): boolean => method === "HEAD";
 const clusterCalls = ({ calls }: World): string[] => calls.filter((name) => name.length === 1);
 
 describe("requests", () => {
@@ -130,7 +130,7 @@ describe("choice of a cluster", () => {
   test.each([
     ["with hubs", undefined],
     ["without hubs", refuses],
-  ])("a read with credentials leaves a silent cluster within two seconds %s", async (_, hubs) => {
+  ])("a read with credentials leaves a silent cluster within five seconds %s", async (_, hubs) => {
     const world = new World();
     world.put("b", { at: FAR });
     await world.visit();
@@ -138,7 +138,7 @@ describe("choice of a cluster", () => {
     world.hubsDo(hubs);
     const before = Date.now();
     expect(await world.read("/", { cookie: "session=1" })).toBe("b");
-    expect(Date.now() - before).toBeLessThan(2_000);
+    expect(Date.now() - before).toBeLessThan(5_000);
   });
 });
 
@@ -146,7 +146,7 @@ describe("a slow read", () => {
   const answerAfter = (ms: number, answer: Response) =>
     new Promise<Response>((resolve) => setTimeout(() => resolve(answer), ms));
 
-  async function nearAndFar(timeout_ms = 30_000) {
+  async function nearAndFar(timeout_ms = 120_000) {
     const world = new World({ timeout_ms });
     world.put("b", { at: FAR });
     await world.visit();
@@ -155,23 +155,54 @@ describe("a slow read", () => {
     return world;
   }
 
-  test("it leaves a silent cluster within a second, and has it checked if the silence lasts", async () => {
+  test("it leaves a silent cluster within five seconds, and has it checked only if the silence lasts", async () => {
     const world = await nearAndFar();
     world.does.a = hangs;
     let body: string | undefined;
     void world.start().then(async (answer) => (body = await answer.text()));
-    for (let ms = 0; ms < 1_000; ms += 100) await world.pass(100);
+    for (let ms = 0; ms < 5_000; ms += 250) await world.pass(250);
     expect([body, world.region.reported]).toEqual(["b", []]);
-    for (let ms = 0; ms < 3_000; ms += 500) await world.pass(500);
+    for (let ms = 0; ms < 5_000; ms += 500) await world.pass(500);
     expect(world.region.reported).toEqual(["a"]);
   });
 
-  test("it stays at a cluster that answers the probe", async () => {
+  test.each<[string, (probe: Request) => Response | Promise<Response>]>([
+    ["answers the probe", status(404)],
+    ["closes the probe's connection", breaks],
+    ["closes it behind Cloudflare", status(520)],
+    ["swallows only our own path", (probe) => (probe.url.includes("/.") ? hangs(probe) : new Response())],
+  ])("an export of 100 s runs once at a cluster that %s, and causes no report", async (_, atProbe) => {
     const world = await nearAndFar();
-    world.does.a = (request) =>
-      isProbe(request) ? new Response(null, { status: 404 }) : answerAfter(10_000, new Response("a"));
-    expect(await world.read()).toBe("a");
+    world.does.a = (request) => (isProbe(request) ? atProbe(request) : answerAfter(100_000, new Response("a")));
+    expect(await world.read("/export")).toBe("a");
     expect([world.calls.includes("b"), world.region.reported]).toEqual([false, []]);
+  });
+
+  test("it stays at a healthy cluster whose version loses its visitors meanwhile", async () => {
+    const world = await nearAndFar();
+    world.put("a", { service: { version: "2.0.0" } });
+    await world.update();
+    world.does.a = (request) => (isProbe(request) ? new Response() : answerAfter(40_000, new Response("a")));
+    const read = world.read("/export");
+    world.region.splits = {
+      web: [
+        { version: "1.x", tags: [], share: 1 },
+        { version: "2.x", tags: [], share: 0 },
+      ],
+    };
+    expect(await read).toBe("a");
+  });
+
+  test.each([
+    ["/confirm?token=7", 200],
+    ["/callback?state=1&code=7", 200],
+    ["/confirm/7", 302],
+  ])("the link %s gets the answer of a busy single worker that fails its check, not a %i", async (url, code) => {
+    const world = await nearAndFar();
+    world.does.a = (request) => (isProbe(request) ? hangs(request) : answerAfter(20_000, new Response("a")));
+    world.does.b = () => new Response("already used", { status: code });
+    setTimeout(() => world.put("a", CRITICAL), 6_000);
+    expect([await world.read(url), world.region.reported]).toEqual(["a", []]);
   });
 
   test.each([
@@ -179,13 +210,13 @@ describe("a slow read", () => {
     [302, "session=1", "a"],
     [500, "", "a"],
     [404, "", "a"],
-    [302, "", "b"],
+    [302, "", "a"],
     [200, "session=1", "b"],
   ])(
     "if its hedge gets %i with the cookie '%s', the visitor gets the answer of %s",
     async (status, cookie, expected) => {
       const world = await nearAndFar();
-      world.does.a = (request) => (isProbe(request) ? new Response() : answerAfter(20_000, new Response("a")));
+      world.does.a = (request) => (isProbe(request) ? hangs(request) : answerAfter(20_000, new Response("a")));
       world.does.b = () => new Response("b", { status });
       expect(await world.read("/", cookie ? { cookie } : {})).toBe(expected);
       expect(world.calls).toContain("b");
@@ -199,56 +230,35 @@ describe("a slow read", () => {
     ["seen=1; Path=/; sessionid=attribute", "b"],
   ])("if its hedge sets the cookie %s, the visitor gets the answer of %s", async (cookie, expected) => {
     const world = await nearAndFar();
-    world.does.a = (request) => (isProbe(request) ? new Response() : answerAfter(20_000, new Response("a")));
+    world.does.a = (request) => (isProbe(request) ? hangs(request) : answerAfter(20_000, new Response("a")));
     world.does.b = () => new Response("b", { headers: { "set-cookie": cookie } });
     expect(await world.read("/", { cookie: "theme=dark; sessionid=1" })).toBe(expected);
   });
 
-  test("it sends no probe while no hub judges the service, because none could stop the hedges of an overload", async () => {
-    const world = new World({ timeout_ms: 30_000 });
-    world.put("b", { at: FAR });
-    world.hubsDo(async (request) =>
-      Response.json({ ...world.region.answer(await request.json()), usual_times: undefined }),
-    );
-    await world.visit();
-    world.does.a = () => answerAfter(5_000, new Response("a"));
-    world.calls.length = 0;
-    expect(await world.read()).toBe("a");
-    expect(world.calls.filter((name) => name === "a" || name === "b")).toEqual(["a"]);
-  });
-
   test("its probe names the site, and has nothing of the visitor", async () => {
     const world = await nearAndFar();
-    world.does.a = (request) => (isProbe(request) ? new Response() : answerAfter(1_000, new Response("a")));
+    world.does.a = (request) => (isProbe(request) ? new Response() : answerAfter(1_500, new Response("a")));
     await world.visit("/", { cookie: "session=1" });
     expect([...world.received.request.headers.keys()]).toEqual(["user-agent", "x-forwarded-host", "x-forwarded-proto"]);
   });
 
-  test("a read whose hedge has lost has its silent cluster checked, and takes that answer once the check fails", async () => {
+  test("it is hedged when a cluster that answers only probes fails its check", async () => {
     const world = await nearAndFar();
-    world.hubsDo(async (request) => {
-      const answer = world.region.answer(await request.json());
-      if (world.region.reported.includes("a")) world.put("a", CRITICAL);
-      return Response.json(answer);
-    });
-    await world.update();
-    await world.pass(20_000);
-    await world.visit();
-    world.does.a = hangs;
-    world.does.b = () => new Response("b", { status: 404 });
-    const before = Date.now();
-    expect(await world.read("/", { cookie: "session=1" })).toBe("b");
-    expect(Date.now() - before).toBeLessThan(8_000);
+    world.does.a = (request) => (isProbe(request) ? new Response() : hangs(request));
+    setTimeout(() => world.put("a", CRITICAL), 6_000);
+    expect(await world.read()).toBe("b");
   });
 
-  test("the hedge's 401 counts if the first connection then breaks, but not if it times out", async () => {
+  const breaksLate = () => new Promise<Response>((_, reject) => setTimeout(() => reject(new Error("reset")), 20_000));
+
+  test.each<[string, number, (request: Request) => Promise<Response>]>([
+    ["breaks the connection", 401, (request) => (isProbe(request) ? hangs(request) : breaksLate())],
+    ["stays silent", 401, hangs],
+    ["wakes and times out", 504, (request) => (isProbe(request) ? answerAfter(5_000, new Response()) : hangs(request))],
+  ])("if its hedge gets 401 and the first cluster %s, the visitor gets %i", async (_, expected, a) => {
     const world = await nearAndFar();
-    world.does.b = () => new Response("b", { status: 401 });
-    const breaks = () => new Promise<Response>((_, reject) => setTimeout(() => reject(new Error("reset")), 20_000));
-    world.does.a = (request) => (isProbe(request) ? new Response() : breaks());
-    expect((await world.visit("/", { cookie: "session=1" })).status).toBe(401);
-    world.does.a = (request) => (isProbe(request) ? new Response() : hangs(request));
-    expect((await world.visit("/", { cookie: "session=1" })).status).toBe(504);
+    Object.assign(world.does, { a, b: status(401) });
+    expect((await world.visit("/", { cookie: "session=1" })).status).toBe(expected);
   });
 });
 

@@ -403,7 +403,7 @@ const proxy = group({
     default: null,
     convert: (delay) => (delay === "p95" ? delay : inMs(delay)),
     meaning:
-      "If a read has no response after this time, the proxy also sends it to a second cluster. The default is half of `timeout`.",
+      "If a read has no response after this time, the proxy also sends it to a second cluster. By default, it does so only [if the first is silent](../guides/PROXY.md#a-slow-read).",
   }),
   maxRequestBytes: setting("proxy.max_request_size", {
     schema: bytes(1_024, MAX_REQUEST_BYTES),

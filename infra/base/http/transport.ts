@@ -5,8 +5,8 @@ import { NO_BODY, type Payload } from "../../../lib/proxy/payload.ts";
 import {
   type BodyEnd,
   PROBE_HEADERS,
-  PROBE_PATH,
   PROBE_TIMEOUT_MS,
+  type ProbePath,
   type Sending,
   type Signal,
   STALL_BYTES,
@@ -126,21 +126,25 @@ export class NodeTransport implements Transport<ClusterAnswer> {
     return answer;
   }
 
-  async probe(target: Target): Promise<boolean> {
+  async probe(target: Target, asked: ProbePath): Promise<boolean> {
     const headers = new HeaderList();
     let clock: NodeJS.Timeout | undefined;
+    let isLate = false;
     try {
       const { sender, host } = this.#routeTo(target, { payload: NO_BODY, fence: undefined, needsProof: false });
       headers.set("Host", host);
       headers.set("User-Agent", USER_AGENT);
       for (const name of PROBE_HEADERS) for (const value of this.#headers.all(name)) headers.append(name, value);
-      const path = upstreamUrl(target.url, PROBE_PATH).slice(endpointOf(target.url).origin.length);
+      const path = upstreamUrl(target.url, asked).slice(endpointOf(target.url).origin.length);
       const exchange = sender.send({ method: "HEAD", path, headers, body: null });
-      clock = setTimeout(() => exchange.cancel(), PROBE_TIMEOUT_MS);
+      clock = setTimeout(() => {
+        isLate = true;
+        exchange.cancel();
+      }, PROBE_TIMEOUT_MS);
       await exchange.answer;
       return true;
-    } catch {
-      return false;
+    } catch (error) {
+      return !isLate && !(error instanceof Unsent);
     } finally {
       clearTimeout(clock);
     }

@@ -18,6 +18,7 @@ import {
   PROBE_HEADERS,
   PROBE_PATH,
   PROBE_TIMEOUT_MS,
+  type ProbePath,
   type Sending,
   type Transport,
   Unsent,
@@ -33,6 +34,8 @@ import { followed } from "./followed.ts";
 
 /** Cloudflare gives up connecting after 19 s. A later 522 means that a request was sent and not acknowledged for 90 s. */
 const CONNECTS_WITHIN_MS: DurationMs = 30_000;
+/** Cloudflare's status for an origin that has closed the connection without a response. */
+const ORIGIN_CLOSED = 520;
 
 export interface Outgoing {
   readonly request: Request;
@@ -133,29 +136,29 @@ export class FetchTransport implements Transport<Response> {
   /** Cloudflare reports a failed connection only after `fetch` has taken the body, and a large one cannot be rewound. */
   async #expectConnection(target: Target, signal: AbortSignal): Promise<void> {
     const withinMs = this.#outgoing.clusters ? PATIENCE_MS : CONNECTS_WITHIN_MS;
-    if (await isUnsent(this.#sendProbe(target, withinMs, signal))) throw new Unsent();
+    const sent = withDeadline(withinMs, (late) => this.#sendProbe(target, PROBE_PATH, AbortSignal.any([signal, late])));
+    if (await isUnsent(sent)) throw new Unsent();
   }
 
-  probe(target: Target): Promise<boolean> {
-    return this.#sendProbe(target, PROBE_TIMEOUT_MS).then(
-      (answer) => !isOfCloudflare(answer),
-      () => false,
+  probe(target: Target, path: ProbePath): Promise<boolean> {
+    return withDeadline(PROBE_TIMEOUT_MS, (late) =>
+      this.#sendProbe(target, path, late).then(
+        (answer) => answer.status === ORIGIN_CLOSED || !isOfCloudflare(answer),
+        (error: unknown) => !late.aborted && !(error instanceof Unsent) && endingOfError(error) === "broken",
+      ),
     );
   }
 
   /** Returns a response whose body is discarded. */
-  #sendProbe(target: Target, withinMs: DurationMs, gone?: AbortSignal): Promise<Response> {
-    return withDeadline(withinMs, async (late) => {
-      const headers = new Headers([...this.#outgoing.headers].filter(([name]) => PROBE_HEADERS.includes(name)));
-      headers.set("user-agent", USER_AGENT);
-      const signal = gone ? AbortSignal.any([gone, late]) : late;
-      const init = { method: "HEAD", headers, redirect: "manual", signal } as const;
-      const answer = await (isTunnel(target.url)
-        ? sendThroughTunnel(this.#outgoing.tunnels, target, PROBE_PATH, init, false)
-        : this.#fetch(target.url, PROBE_PATH, init));
-      this.discard(answer);
-      return answer;
-    });
+  async #sendProbe(target: Target, path: ProbePath, signal: AbortSignal): Promise<Response> {
+    const headers = new Headers([...this.#outgoing.headers].filter(([name]) => PROBE_HEADERS.includes(name)));
+    headers.set("user-agent", USER_AGENT);
+    const init = { method: "HEAD", headers, redirect: "manual", signal } as const;
+    const answer = await (isTunnel(target.url)
+      ? sendThroughTunnel(this.#outgoing.tunnels, target, path, init, false)
+      : this.#fetch(target.url, path, init));
+    this.discard(answer);
+    return answer;
   }
 
   tie(answer: Response, watch: Watch, fence: Fence): Response {

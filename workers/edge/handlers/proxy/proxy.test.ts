@@ -5,7 +5,7 @@ import { HeaderCopy } from "../../../../lib/http/request-head.ts";
 import { mayRepeat } from "../../../../lib/proxy/decisions.ts";
 import { endingOf } from "../../../../lib/proxy/ending.ts";
 import { endpointOf } from "../../../../lib/proxy/endpoint.ts";
-import { KEPT_FOR_FAILURES, PROXY_RETRIES } from "../../../../lib/proxy/failover.ts";
+import { PROXY_RETRIES } from "../../../../lib/proxy/failover.ts";
 import { hasOwnToken, passesOf, peerOf, upstreamUrl } from "../../../../lib/proxy/upstream-request.ts";
 import { answerEdit, rewriteRequest } from "../../../../lib/visit/messages.ts";
 import { cookiesUnder, cookieUnder, relocated } from "../../../../lib/visit/prefixed.ts";
@@ -237,15 +237,6 @@ test("the retry reserve refills within a minute", () => {
   expect(budget.take(1_000)).toBe(false);
   const retries = Array.from({ length: 60 }, () => budget.take(61_000)).filter(Boolean);
   expect(retries).toHaveLength(50);
-});
-
-test("reads that only wait for long leave half of the reserve to requests that have failed", () => {
-  const budget = new Budget(PROXY_RETRIES);
-  let waiting = 0;
-  while (budget.take(0, KEPT_FOR_FAILURES)) waiting += 1;
-  let failed = 0;
-  while (budget.take(0)) failed += 1;
-  expect([waiting, failed]).toEqual([25, 25]);
 });
 
 test("private addresses are recognised in every notation", () => {
