@@ -8,8 +8,8 @@ export interface CallerOptions {
   /** A bearer token, or a function that returns the current one. */
   readonly token?: Token | (() => Token | Promise<Token>);
   /**
-   * Timeout per attempt, excluding upload time. Default: 15 s, or 130 s for proxied requests, because the edge may try
-   * several clusters.
+   * Timeout per attempt, excluding upload time. Default: 15 s. By default, a proxied request waits for as long as its
+   * service allows and its edge answers.
    */
   readonly timeoutMs?: number;
   /** Maximum attempts per request. Default: 4. A renewal or a heartbeat also goes on until it has tried every edge. */

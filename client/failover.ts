@@ -6,7 +6,7 @@ import { OVERLOADED } from "../hub-core/base/load/priorities.ts";
 import { randomUuid } from "../lib/http/random-ids.ts";
 import { UNCACHED } from "../lib/http/uncached.ts";
 import { ADDRESSED, isUrgent } from "../lib/http/urgent-calls.ts";
-import { isFaultOfEdge, UNSENT } from "../lib/proxy/ending.ts";
+import { isFaultOfEdge, ORIGIN_TIMEOUT, UNSENT } from "../lib/proxy/ending.ts";
 import { pause, within } from "../lib/waits.ts";
 import { linkAbort, unlinkAfter } from "./abort-link.ts";
 import { reportStoppedTasks } from "./background.ts";
@@ -30,7 +30,7 @@ import {
 } from "./retry.ts";
 import { IS_BROWSER, IS_WORKER } from "./runtime.ts";
 import { steadyNow } from "./steady-clock.ts";
-import { ANSWER_WITHIN_MS, uploadMs } from "./timeouts.ts";
+import { ANSWER_WITHIN_MS, TEST_EDGE_AFTER_MS, uploadMs } from "./timeouts.ts";
 import type { EdgeSession } from "./transport.ts";
 
 export interface SendOptions {
@@ -64,6 +64,7 @@ const PROBE_WITHIN_MS = 2_000;
 const PROBE_LOST_MS = 5_000;
 /** An edge counts as alive for this long after an answer. */
 const ALIVE_MS = 1_000;
+const GATEWAY_TIMEOUTS = [504, ORIGIN_TIMEOUT];
 const NEEDS_TOKEN = /^\/api\/(?!route)/;
 const GRANT = /^\/api\/(?:leases|clusters)$/;
 const RENEWED = /^\/api\/(?:leases|clusters)\/([^/?]+)/;
@@ -226,6 +227,10 @@ export class Failover {
       // A removed region refuses for good, but another edge does not.
       const isRemoved = problem?.code === "region_removed" && this.count > 1;
       const failure = isRemoved ? "failed" : await failureOf(sent, outcome, options);
+      // A gateway has ended a slow request before a working edge did. The service would only get it again.
+      const mayBeSlow = failure !== null && options.isProxied && outcome.kind === "answered";
+      if (mayBeSlow && GATEWAY_TIMEOUTS.includes(outcome.response.status))
+        if (isAlive(await this.#askHealth(edge, init.signal))) return outcome.response;
       // `fetch` follows a service's redirect, so the connection that failed may not be the one to the edge.
       const mayBeRedirected =
         outcome.kind === "silent" && failure === "unsent" && options.isProxied && init.redirect !== "manual";
@@ -303,10 +308,22 @@ export class Failover {
     const uploadingMs = uploadMs(sent.body, sent.headers.get("content-length"));
     let clock: ReturnType<typeof setTimeout> | undefined;
     let isOver = false;
+    const giveUp = (): void => late.abort(new DOMException("no answer in time", "TimeoutError"));
+    // A binding cannot fall silent, and its test would wait among the Worker's six connections.
+    const testsEdge = options.isProxied && this.#o.timeoutMs === undefined && !this.#edge(edge).isBinding;
+    const wait = (waitedMs: number, limitMs: number): void => {
+      const untilMs = Math.min(limitMs, testsEdge ? Math.max(TEST_EDGE_AFTER_MS, 2 * waitedMs) : Infinity);
+      const test = async (): Promise<void> => {
+        const health = await this.#askHealth(edge, null, ANSWER_WITHIN_MS).catch(() => null);
+        if (isOver) return;
+        if (health?.kind === "silent") giveUp();
+        else wait(untilMs, limitMs);
+      };
+      clock = setTimeout(untilMs < limitMs ? test : giveUp, untilMs - waitedMs);
+    };
     const startClock = (extraMs: number | null): void => {
-      const giveUp = (): void => late.abort(new DOMException("no answer in time", "TimeoutError"));
       // A longer timer would fire at once.
-      if (!isOver && extraMs !== null && timeoutMs + extraMs < 2 ** 31) clock = setTimeout(giveUp, timeoutMs + extraMs);
+      if (!isOver && extraMs !== null && timeoutMs + extraMs < 2 ** 31) wait(0, timeoutMs + extraMs);
     };
     startClock(uploadingMs);
     if (uploadingMs === null) void options.bodyAgain?.().then((whole) => whole && startClock(uploadMs(whole)));
@@ -390,9 +407,9 @@ export class Failover {
     if (isAlive(outcome)) this.#first = Math.min(this.#first, edge);
   }
 
-  #askHealth(edge: number, signal: AbortSignal | null = null): Promise<Outcome> {
+  #askHealth(edge: number, signal: AbortSignal | null = null, withinMs = PROBE_WITHIN_MS): Promise<Outcome> {
     const sent = { method: "GET", path: "/health", headers: new Headers(), body: null };
-    return this.#attempt(edge, undefined, sent, { signal }, { withinMs: PROBE_WITHIN_MS });
+    return this.#attempt(edge, undefined, sent, { signal }, { withinMs });
   }
 
   /** Fails over to the next edge, unless a concurrent request already has. */

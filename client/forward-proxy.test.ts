@@ -163,6 +163,23 @@ test("a program that loads undici 8 before its first request, as Miniflare does,
   expect(asked).toEqual(["GET http://edge.test/a", "CONNECT edge.test:80"]);
 });
 
+test("Node's own timeouts end a call of the API, but no request to a service", async () => {
+  const program = `const { Agent, setGlobalDispatcher } = await import("undici");
+    const { fetchAsMpreg } = await import("./user-agent.ts");
+    setGlobalDispatcher(new Agent({ headersTimeout: 1 }));
+    let waiting;
+    const server = (await import("node:http")).createServer(({ url }, response) => url === "/api" || (waiting = response));
+    await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
+    const ask = (path) => fetchAsMpreg("http://127.0.0.1:" + server.address().port + path).then((it) => it.status, (error) => error.cause.code);
+    const proxied = ask("/proxy/shop/");
+    const refusals = [await ask("/api"), await ask("/api")];
+    waiting.end();
+    process.stdout.write(refusals[0] + " " + await proxied, () => process.exit());`;
+  const options = { cwd: import.meta.dirname, env: { ...process.env, no_proxy: "*" } };
+  const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program], options);
+  expect(stdout).toBe("UND_ERR_HEADERS_TIMEOUT 200");
+});
+
 test("a tunnel uses the proxy", async () => {
   const access = { gateway: "http://gateway.test", grant: "a", ping_ms: 60_000, edges: [], ask_again_ms: 60_000 };
   const connection = new Connection(() => ({ access, token: null, object: 0 }), new Application([], () => undefined));

@@ -9,6 +9,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 /** The interface through which Node's `fetch` and `WebSocket` send their requests. The library undici defines it. */
 interface Dispatcher {
   dispatch(request: Dispatched, handler: object): boolean;
+  compose?(wrap: (dispatch: Dispatcher["dispatch"]) => Dispatcher["dispatch"]): Dispatcher;
 }
 
 interface Dispatched {
@@ -16,6 +17,8 @@ interface Dispatched {
   readonly path: string;
   readonly headers: object;
   readonly upgrade?: string;
+  readonly headersTimeout?: number;
+  readonly bodyTimeout?: number;
 }
 
 type Connect = (
@@ -24,6 +27,7 @@ type Connect = (
 ) => void;
 type AgentClass = new (options?: { readonly connect: Connect }) => Dispatcher;
 
+const GLOBAL_DISPATCHER = Symbol.for("undici.globalDispatcher.2");
 const node = globalThis as { readonly process?: { readonly env?: Environment }; readonly [key: symbol]: unknown };
 
 /** The proxy for a URL, or null for a direct connection. Throws `ProxyError` if its variable is invalid. */
@@ -53,6 +57,16 @@ export function viaProxy(url: string | URL): { readonly dispatcher?: never } {
 
 let dispatcher: Dispatcher | undefined;
 
+/** Like `viaProxy`, and lifts the 5 minutes after which Node ends a request without a response, or a body that pauses. */
+export function withoutNodeTimeouts(url: string | URL): { readonly dispatcher?: never } {
+  if (defaultAgentClass() === null) return {};
+  const usual = (viaProxy(url).dispatcher ?? node[GLOBAL_DISPATCHER]) as Dispatcher;
+  const patient = usual.compose?.(
+    (dispatch) => (request, handler) => dispatch({ ...request, headersTimeout: 0, bodyTimeout: 0 }, handler),
+  );
+  return { dispatcher: (patient ?? usual) as never };
+}
+
 /**
  * Node has undici built in without exporting it, and the client has no dependencies. So the class comes from the default
  * dispatcher. Returns null outside Node, and if the program has installed another kind, such as its own proxy or a mock.
@@ -60,7 +74,7 @@ let dispatcher: Dispatcher | undefined;
 function defaultAgentClass(): AgentClass | null {
   // Node creates the dispatcher when one of these classes is first used.
   void new Headers();
-  const installed = node[Symbol.for("undici.globalDispatcher.2")];
+  const installed = node[GLOBAL_DISPATCHER];
   return installed?.constructor.name === "Agent" ? (installed.constructor as AgentClass) : null;
 }
 

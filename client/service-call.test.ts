@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "./worker.ts";
 
 const PROBLEM = { "content-type": "application/problem+json" };
@@ -44,26 +44,53 @@ test.each([
   expect(sent).toMatchObject(urls.map((url) => ({ url, body: "books" })));
 });
 
-test.each([500, 502, 503, 504, 520])("a read goes to the next edge after a gateway's %d", async (status) => {
+test.each([500, 502, 503, 520])("a read goes to the next edge after a gateway's %d", async (status) => {
   const { sent, mpreg } = edgesThat(errorPage(status));
   expect((await mpreg.fetch("shop", "/")).status).toBe(200);
   expect(sent.map(({ url }) => new URL(url).host)).toEqual(["a", "b"]);
 });
 
-test.each([500, 502, 503, 504, 520])(
-  "after a gateway's %d, only the next write goes to the next edge",
-  async (status) => {
-    const { sent, mpreg } = edgesThat(errorPage(status));
-    const write = async () => (await mpreg.fetch("shop", "/", { method: "PUT" })).status;
-    expect([await write(), await write()]).toEqual([status, 200]);
-    expect(sent.map(({ url }) => new URL(url).host)).toEqual(["a", "b"]);
+test.each([500, 502, 503, 520])("after a gateway's %d, only the next write goes to the next edge", async (status) => {
+  const { sent, mpreg } = edgesThat(errorPage(status));
+  const write = async () => (await mpreg.fetch("shop", "/", { method: "PUT" })).status;
+  expect([await write(), await write()]).toEqual([status, 200]);
+  expect(sent.map(({ url }) => new URL(url).host)).toEqual(["a", "b"]);
+});
+
+test.each([504, 524])("a read that is too slow for a gateway, which answers %d, is not sent again", async (status) => {
+  const { sent, mpreg } = edgesThat(errorPage(status));
+  expect([(await mpreg.fetch("shop", "/")).status, sent.length]).toEqual([status, 1]);
+});
+
+test("a read goes to the next edge if a gateway times out on the first edge's health page too", async () => {
+  const fetch = async (url: string) => (url.startsWith("http://a") ? errorPage(504) : new Response("b"));
+  expect(await (await connect({ edges: ["http://a", "http://b"], fetch }).fetch("shop", "/")).text()).toBe("b");
+});
+
+test.each([
+  ["a binding", true, true, ["mpreg"]],
+  ["an edge that answers its health page", false, true, ["a"]],
+  ["an edge that has stopped", false, false, ["a", "b"]],
+])(
+  "a read that takes 50 minutes, and is sent through %s, is repeated only if that has failed",
+  async (_, isBound, lives, expected) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const hosts: string[] = [];
+    const fetch = (url: string, { signal }: RequestInit) =>
+      new Promise<Response>((resolve, reject) => {
+        const { host, pathname } = new URL(url);
+        if (pathname !== "/health") hosts.push(host);
+        signal?.addEventListener("abort", () => reject(signal.reason));
+        if (lives || host === "b") setTimeout(() => resolve(new Response()), pathname === "/health" ? 0 : 3_000_000);
+      });
+    const mpreg = connect(isBound ? { binding: { fetch } } : { edges: ["http://a", "http://b"], fetch });
+    const answer = mpreg.fetch("shop", "/export");
+    await vi.advanceTimersByTimeAsync(3_200_000);
+    expect(hosts).toEqual(expected);
+    expect((await answer).status).toBe(200);
   },
 );
-
-test("a read that is too slow for every gateway is sent to each edge once", async () => {
-  const { sent, mpreg } = edgesThat(errorPage(504), errorPage(504));
-  expect([(await mpreg.fetch("shop", "/")).status, sent.length]).toEqual([504, 2]);
-});
 
 test("an error of the service, or the lack of a cluster, does not change the edge", async () => {
   const failure = new Response("broken", { status: 502, headers: { "x-mpreg-attempts": "1" } });

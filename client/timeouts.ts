@@ -1,10 +1,14 @@
 /** Timeouts after which the client fails over to another edge. */
 
+import { MAX_SERVICE_TIMEOUT_MS } from "../hub-core/base/config/proxy-limits.ts";
+
 export const ANSWER_WITHIN_MS = 15_000;
 /** The TTL of a lock or a registration. Half of it covers the election of a new leader among the hubs. */
 export const DEFAULT_TTL_MS = 15_000;
-/** Timeout for proxied requests. It exceeds the services' default, so the edge reports a timeout first. */
-export const SERVICE_WITHIN_MS = 130_000;
+/** A proxied request tests its edge after this time, and again after each doubling. The service's own limit ends it. */
+export const TEST_EDGE_AFTER_MS = 130_000;
+/** It exceeds the longest timeout that a service can have, so the edge reports a timeout first. */
+export const SERVICE_WITHIN_MS: number = MAX_SERVICE_TIMEOUT_MS + 60_000;
 /** An apply may check new clusters before it stores them, and then waits until hubs have registered them. */
 export const APPLY_WITHIN_MS = 60_000;
 /** Slowest expected upload rate. The proxy uses the same value. */

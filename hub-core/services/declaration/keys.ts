@@ -8,6 +8,7 @@ import { byLabel, CLUSTER_LABELS } from "../../base/cluster-labels.ts";
 import { CHECK, SHORT_CHECK } from "../../base/config/keys/check.ts";
 import { endpoint, SHORT_KEYS } from "../../base/config/keys/cluster.ts";
 import { type FileForm, mapping, plain, secret } from "../../base/config/keys/key.ts";
+import { MAX_SERVICE_TIMEOUT_MS } from "../../base/config/proxy-limits.ts";
 import { withUnit } from "../../base/config/units.ts";
 import { hostHeaderSchema, requestHeadersSchema } from "../../base/input/http-schemas.ts";
 import { coordinatesSchema, httpUrlSchema, idSchema, offerFields, prioritySchema } from "../../base/input/schemas.ts";
@@ -128,7 +129,7 @@ export const SERVICE = {
     EDGES,
   ),
   timeout_ms: plain(
-    range(100, 3_600_000).default(SERVICE_DEFAULTS.timeout_ms),
+    range(100, MAX_SERVICE_TIMEOUT_MS).default(SERVICE_DEFAULTS.timeout_ms),
     "The time until a response must begin. It must exceed the application's long polls.",
     EDGES,
   ),

@@ -1,6 +1,9 @@
+import { MAX_SERVICE_TIMEOUT_MS } from "../../../hub-core/base/config/proxy-limits.ts";
 import type { Problem } from "../../../hub-core/base/problem.ts";
-import type { HubId } from "../../../hub-core/base/types.ts";
+import type { DurationMs, HubId } from "../../../hub-core/base/types.ts";
+import { statedLength } from "../../../lib/http/request-head.ts";
 import { endingOf } from "../../../lib/proxy/ending.ts";
+import { MOST_KEPT_BYTES } from "../../../lib/proxy/payload.ts";
 import { ADDRESS_HEADER, ATTEMPTS_HEADER } from "../../../lib/proxy/upstream-request.ts";
 import { refuseRemoteWhenAuthIsOff } from "../filters/auth/index.ts";
 import type { EdgeBindings } from "../filters/edge-env.ts";
@@ -33,13 +36,19 @@ export async function forwardTo(
     return { status: 404, code: "hub_unknown", detail };
   }
   const { pathname } = new URL(url);
-  const withinMs = forwardedWithin(pathname, federation.settings, bindings.feature?.rules?.timeoutMs);
+  const withinMs = forwardedWithin(pathname, federation.settings, serviceMsOf(request, bindings));
   const isProxied = pathname.startsWith("/proxy/");
   const sent = isProxied && isGateway(headers, bindings) ? withVisitor(request, bindings) : request;
   const answer = await forward(sent, to, bindings, bindings.handover, withinMs);
   const outcome = answer instanceof Response ? answer : answer.problem;
   count(bindings, { method, route: "forwarded", status: outcome.status, startedAt });
   return isProxied ? withAttempts(outcome) : outcome;
+}
+
+/** The other edge enforces the service's timeout. It grows with an upload, and a new isolate does not know it yet. */
+function serviceMsOf({ body, headers }: Request, { feature }: EdgeBindings): DurationMs | undefined {
+  const isUpload = body !== null && (statedLength(headers) ?? Infinity) > MOST_KEPT_BYTES;
+  return isUpload || feature?.rules === null ? MAX_SERVICE_TIMEOUT_MS : feature?.rules?.timeoutMs;
 }
 
 function withVisitor(request: Request, bindings: EdgeBindings): Request {
