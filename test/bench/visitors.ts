@@ -15,7 +15,7 @@
  * copy is more than twice as far as the best one, plus 30 ms. Bills differ by about 5 % between seeds. All situations
  * need ten minutes of CPU time.
  *
- * In the events, one of three copies goes bad, or only seems to. visitors/events/list.ts has the events and the settings,
+ * In the events, a copy goes bad, or only seems to. visitors/events/list.ts has the events and the settings,
  * and aims.ts beside it has the limits. `--events` also takes the name of a promise, such as `avoided`. A run takes
  * about 3 s of CPU time, a surge 15 s, and `world-100` 40 s.
  * - The copies have a check and no agent. They are registered, or declared for the site. A page takes 100 to 300 ms.
@@ -23,6 +23,9 @@
  * - A third of the visits each are GETs, signed-in GETs and POSTs. They arrive at random, from 40 s before the event on.
  * - Only the visits near the bad copy count. A visit is harmed if it fails, or takes 1 s longer than its page usually does.
  * - The judge sees only the visitors' answers, the copies' requests, the operator's alerts and the number of calls to hubs.
+ * - In the events of `unnoticed`, all copies are healthy. 26 clients with steady addresses use an application of
+ *   applications.ts. Every request counts, and the same requests are sent directly as the control.
+ * - Sites have no filters, so the events with one leave that setting out.
  * - Some aims compare with version 0.5.0. To record it, copy test/bench into a checkout of it, and run with `--write`.
  *   released.json has the seeds 1 to 6. Calls may be 3 % higher and moves one point, which is the noise of a seed.
  * `--timeline` prints the harmed and the moved visits of each 10 s. `--workerd` plays the same scenes in real time, on

@@ -51,6 +51,8 @@ test.each<[EventName, string, number, (count: number) => Change]>([
   ["long-polls", "% moved", 12, some(0, MOVED)],
   ["all-slow", "% moved", 132, some(0, MOVED)],
   ["bad-page", "% moved", 0, some(0, MOVED)],
+  ["endpoints-24", "after the first minute", 30, some(60, FAILED)],
+  ["all-503", "requests for 100 visits", 180, some(0, { arrivals: 3, kind: "read" })],
 ])("%s misses the aim '%s' with more than %i spoilt visits", (event, text, most, spoil) => {
   expect(missedWith(event, spoil(most))).toEqual([]);
   expect(missedWith(event, spoil(most + 1))).toEqual([expect.stringContaining(text)]);
@@ -75,6 +77,16 @@ test("a run misses an aim if its intruder was turned away, because it then shows
     missedWith("anonymous", (_, number) => number === 0 && { sender: "anonymous", arrivals });
   expect(intruded(1)).toEqual([]);
   expect(intruded(0)).toEqual([expect.stringContaining("reached no copy")]);
+});
+
+test("one fault must send exactly one alert", () => {
+  const missed = (alerts: number): string[] => missedAims([{ ...resultWith("services-30", () => false), alerts }], {});
+  expect([0, 1, 2].map((alerts) => missed(alerts).length)).toEqual([1, 0, 1]);
+});
+
+test("a good release misses an aim unless it is promoted", () => {
+  const missed = (canary: string): string[] => missedAims([{ ...resultWith("open-tabs", () => false), canary }], {});
+  expect(["promoted", "running", "stopped"].map((state) => missed(state).length)).toEqual([0, 1, 1]);
 });
 
 test("one bad seed of three misses an aim, except in a surge", () => {

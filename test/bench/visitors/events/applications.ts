@@ -19,6 +19,8 @@ export interface Application {
   readonly routes: readonly Route[];
   /** From the event on, this route is added, or replaces the one with its path. */
   readonly later?: Route;
+  /** `later` is used only for this time, so that other requests go on while its long work runs. */
+  readonly laterForMs?: DurationMs;
   /** The clients of the other cities never use `later`. */
   readonly isLocal?: boolean;
   /** That of its pages. */
@@ -35,11 +37,17 @@ const ORDER: Route = { path: "/orders", isWrite: true, ms: USUAL };
 const SHOP: readonly Route[] = [{ path: "/items/*", ms: USUAL }, { path: "/cart", ms: USUAL }, SEARCH, ORDER];
 const CALL: Route = { path: "/mcp", isWrite: true, ms: QUICK };
 
-export const shopWith = (later: Route): Application => ({ client: "browser", routes: SHOP, later });
+export const PLAIN_SHOP: Application = { client: "browser", routes: SHOP };
+const shopWith = (later: Route): Application => ({ ...PLAIN_SHOP, later });
 
-export const SLOW_SEARCH = shopWith({ ...SEARCH, ms: [2_000, 4_000] });
-export const failingSearch = (failsWith: number): Application => shopWith({ ...SEARCH, failsWith });
+export const SLOW_SEARCH = shopWith({ ...SEARCH, ms: [2_000, 4_000], weight: 6 });
+export const failingSearch = (failsWith: number): Application => shopWith({ ...SEARCH, failsWith, weight: 3 });
 export const failingOrder = (failsWith: number): Application => shopWith({ ...ORDER, failsWith });
+
+export const longWork = (path: string, ms: DurationMs, isWrite = false): Application => ({
+  ...shopWith({ path, isWrite, ms: [ms, ms], weight: 0.7 }),
+  laterForMs: 30_000,
+});
 
 export const MCP: Application = { client: "program", routes: [CALL], later: { ...CALL, ms: [2_000, 4_000] } };
 
@@ -61,7 +69,10 @@ export const tabs = (cacheControl: string): Application => ({
   cacheControl,
 });
 
-export function drawRoute({ routes, later }: Application, isLater: boolean, random: Random): Route {
+/** `at` is the time since the beginning of the event. */
+export function drawRoute(application: Application, at: DurationMs, isNear: boolean, random: Random): Route {
+  const { routes, later, laterForMs = Infinity, isLocal } = application;
+  const isLater = at >= 0 && at < laterForMs && (isNear || !isLocal);
   const offered = later && isLater ? [...routes.filter(({ path }) => path !== later.path), later] : routes;
   let rest = random.float() * offered.reduce((sum, { weight = 1 }) => sum + weight, 0);
   for (const route of offered) {

@@ -7,9 +7,10 @@ import {
   failingOrder,
   failingSearch,
   LINKS,
+  longWork,
   MCP,
+  PLAIN_SHOP,
   SLOW_SEARCH,
-  shopWith,
   tabs,
 } from "./applications.ts";
 import type { Copy, Fault } from "./copy.ts";
@@ -132,9 +133,6 @@ const healthy = (application: Application, rest?: Partial<Event>): Event => ({
   ...rest,
 });
 
-const longWork = (path: string, seconds: number, isWrite = false): Event =>
-  healthy(shopWith({ path, isWrite, ms: [seconds * 1_000, seconds * 1_000], weight: 0.2 }), { seconds: 60 });
-
 const regionFails = (copies: number): Event => ({
   ...ANSWERS_500,
   neighbours: copies - 1,
@@ -177,15 +175,17 @@ const events = {
   "link-one-worker": healthy(LINKS, { workers: 1 }),
   "link-probe-closed": healthy(LINKS, { usual: { unknownPaths: "closed" } }),
   "link-probe-ignored": healthy(LINKS, { usual: { unknownPaths: "ignored" } }),
-  "export-20": longWork("/export/*", 20),
-  "export-90": longWork("/export/*", 90),
-  "write-35": longWork("/api/completions", 35, true),
-  "read-route-500": healthy(failingSearch(500)),
+  "export-20": healthy(longWork("/export/*", 20_000), { seconds: 60 }),
+  "export-probe-ignored": healthy(longWork("/export/*", 20_000), { seconds: 60, usual: { unknownPaths: "ignored" } }),
+  "export-90": healthy(longWork("/export/*", 90_000), { seconds: 120 }),
+  "write-35": healthy(longWork("/api/completions", 35_000, true), { seconds: 70 }),
+  "read-route-500": healthy(failingSearch(500), { neighbours: 1 }),
   "read-route-503": healthy(failingSearch(503)),
   "write-route-500": healthy(failingOrder(500)),
   "write-route-503": healthy(failingOrder(503)),
   "open-tabs": healthy(tabs("private"), { isRelease: true, seconds: 150 }),
   "open-tabs-public": healthy(tabs("public, max-age=0, must-revalidate"), { isRelease: true, seconds: 150 }),
+  "release-sticky": healthy(PLAIN_SHOP, { isRelease: true, seconds: 150, filter: "sticky" }),
   "jurisdiction-500": { ...ANSWERS_500, filter: "jurisdiction" },
   "tags-500": { ...ANSWERS_500, filter: "tags" },
   "sticky-500": { ...ANSWERS_500, filter: "sticky" },

@@ -18,8 +18,10 @@ export const WARM_UP_MS: DurationMs = 40_000;
 export const OTHER_SERVICES = ["checkout", ...Array.from({ length: 11 }, (_, at) => `other-${at}`)];
 /** A visitor gives up after this time. */
 const PATIENCE_MS: DurationMs = 35_000;
-/** A read may go to a second copy after 3 s of silence. The rest allows for the two paths. */
+/** A read may go to a second copy after 3 s of silence. The first copy may have got it a little later. */
 const SILENCE_MS: DurationMs = 2_900;
+/** An answer may be under way for this long while the read is sent to a second copy. */
+const CROSSING_MS: DurationMs = 200;
 /** Each three seeds share a row, and each of them puts the event into another of its cities. */
 const CITIES = ["FRA IAD SIN", "LHR SJC NRT", "MAD ORD HKG", "WAW DFW BOM"].map((row) => row.split(" "));
 const KINDS = ["read", "signed-in", "write"] as const;
@@ -199,8 +201,8 @@ export class Scene {
 
   #metSilence([first, second]: readonly Arrival[]): boolean {
     if (!first || !second) return false;
-    const answers = this.#answeredAt.get(first.copy)?.filter((at) => at > first.at && at < second.at) ?? [];
-    return [...answers, second.at].some((at, index) => at - (answers[index - 1] ?? first.at) >= SILENCE_MS);
+    const answeredAt = this.#answeredAt.get(first.copy)?.findLast((at) => at < second.at - CROSSING_MS) ?? 0;
+    return second.at - Math.max(first.at, answeredAt) >= SILENCE_MS;
   }
 
   #farVisits(near: readonly DataCentre[], cities: readonly DataCentre[]): Visit[] {
@@ -265,7 +267,7 @@ export class Scene {
     const random = this.#random;
     const [clients, first] = sender === "near" ? [CLIENTS.near, 0] : [CLIENTS.far, CLIENTS.near];
     const client = turn < clients ? turn : random.below(clients);
-    const route = drawRoute(application, at >= 0 && (sender === "near" || !application.isLocal), random);
+    const route = drawRoute(application, at, sender === "near", random);
     const {
       path,
       isWrite,
