@@ -21,7 +21,7 @@ export function isNavigation({ headers }: Visit): boolean {
   return destination === "document" || destination.endsWith("frame");
 }
 
-export function isFile(visit: Visit): boolean {
+export function isBuildFile(visit: Visit): boolean {
   const { method, path, headers } = visit;
   if (method !== "GET" && method !== "HEAD") return false;
   const isData = OTHER_TYPE.test(path) && (BUILD_FOLDER.test(path) || HASHED_DATA.test(path));

@@ -15,7 +15,7 @@ import type { Trail } from "../proxy/trail.ts";
 import type { Answer, BodyEnd, Signal, Transport } from "../proxy/transport.ts";
 import { hasCredentials, MAX_PASSES } from "../proxy/upstream-request.ts";
 import { findSession, type VisitorSession } from "./affinity.ts";
-import { isFile, lacksFile } from "./build-files.ts";
+import { isBuildFile, lacksFile } from "./build-files.ts";
 import { VisitChoice } from "./choice.ts";
 import { searchFile } from "./file-search.ts";
 import {
@@ -26,6 +26,7 @@ import {
   rewriteRequest,
   type SearchedFile,
 } from "./messages.ts";
+import { lacksOwnCode, notePage } from "./moves.ts";
 import type { Release } from "./release.ts";
 import type { VisitRules } from "./rules.ts";
 import type { Sampling } from "./sampling.ts";
@@ -174,17 +175,22 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
   }
 
   answer(answer: A, outcome: Outcome): Promise<R> {
-    const isMissing = this.#context.release && lacksFile(answer) && isFile(this.#context.visit);
-    return isMissing ? this.#answerMissing(answer, outcome) : this.#respond(answer, outcome);
+    const isMissing = this.#context.release && lacksFile(answer) && isBuildFile(this.#context.visit);
+    if (isMissing) return this.#answerMissing(answer, outcome);
+    if (this.observer) notePage(this.#context, outcome.target, answer);
+    return this.#respond(answer, outcome);
   }
 
   async #answerMissing(answer: A, outcome: Outcome): Promise<R> {
     const release = await this.#context.release?.();
     if (!release) return this.#respond(answer, outcome);
     const startedAt = this.now();
-    const { found, isComplete, attempts } = await searchFile(this.#context, release, this, outcome);
+    const search = await searchFile(this.#context, release, this, outcome);
+    const { found, isComplete, attempts } = search;
+    if (lacksOwnCode(this.#context, release.builds, outcome, search)) this.observer?.reportLackedCode(outcome.target);
     this.#search = { status: (found?.answer ?? answer).status, tookMs: this.now() - startedAt };
     if (!found) return this.#respond(answer, { ...outcome, attempts }, isComplete ? undefined : "unsure");
+    this.observer?.forget(outcome.target);
     this.transport.discard(answer);
     return this.#respond(found.answer, found, "borrowed");
   }

@@ -12,6 +12,7 @@ import { isLagging, mayAwaitClient, mayBeIdle, type Payload, type UploadProgress
 import { type Answer, type BodyEnd, STALL_MS } from "../proxy/transport.ts";
 import { sleep } from "../waits.ts";
 import { stickyKeyOf } from "./affinity.ts";
+import { mayStemFromMove } from "./moves.ts";
 import type { VisitContext } from "./proxied-visit.ts";
 import { type HealthSource, healthOf, type VisitSource } from "./source.ts";
 import { kindOf, type Visit, type VisitedService } from "./visit.ts";
@@ -55,31 +56,14 @@ export class Sampling implements Observer {
 
   begin(target: Target, payload: Payload): boolean {
     const now = Date.now();
-    const { namespace, name, mayEject } = this.#service;
+    const { mayEject } = this.#service;
     const health = this.#health;
     const { sampler } = health;
     this.#attempts += 1;
     if (!health.watchesReads || !health.hasRoomForSample()) return false;
-    const client = stickyKeyOf(this.#visit);
-    const visitor = health.stickyKey ?? client;
-    if (!sampler.takes(target.cluster_id, visitor, now)) return false;
+    if (!sampler.takes(target.cluster_id, health.stickyKey ?? stickyKeyOf(this.#visit), now)) return false;
     if (!mayEject && !health.hasCanary()) return false;
-    const { method, path, headers } = this.#visit;
-    const base = {
-      id: Math.floor(Math.random() * 2 ** 32),
-      at: now,
-      namespace,
-      service: name,
-      cluster: target.cluster_id,
-      endpoint: hash32(target.url),
-      visitor: hash32(visitor) >>> VISITOR_SHIFT,
-      ...(visitor !== client && { client: hash32(client) >>> VISITOR_SHIFT }),
-      ...health.restriction,
-      page: hash32(path),
-      kind: kindOf(this.#visit),
-      isDocument: method === "GET" && (headers.get("accept")?.startsWith("text/html,application/xhtml") ?? false),
-      isRepeat: this.#attempts > 1,
-    };
+    const base = this.#baseOf(target, now);
     const upload = payload.kind === "stream" && !payload.grpc ? payload.progress : undefined;
     const followed: Followed = { target, base, payload, upload };
     // A Worker would end with a visitor who leaves before the first mark, and nobody would learn that the request hangs.
@@ -123,7 +107,7 @@ export class Sampling implements Observer {
     if (ending === "late" && ms < WAITING_MARKS_MS[this.trial ? 1 : 0])
       return this.#reportOvertaken(followed, Math.min(ms, WAITING_MARKS_MS[0] - 1));
     if (!answer || result !== "served" || !(answer.endsWithStatus || hasFiniteBody(this.#visit.method, answer)))
-      return this.#report(followed, result, ms);
+      return this.#reportResponse(followed, result, ms, answer);
     followed.head = { ms, answer };
     // A stream may last for days. If it fails, that sample replaces this one.
     if (answer.endsWithStatus)
@@ -147,7 +131,45 @@ export class Sampling implements Observer {
     // Without a length, a pause may belong to a stream.
     else if (end === "stalled" && !answer.headers.get("content-length"))
       this.#report({ ...followed, base: { ...followed.base, isInBody: true } }, "unanswered", ms + STALL_MS);
-    else this.#report(followed, this.#resultOf({ ending: endingOf(answer, end), answer }, end), ms);
+    else this.#reportResponse(followed, this.#resultOf({ ending: endingOf(answer, end), answer }, end), ms, answer);
+  }
+
+  /** The visitor gets another response, so the end of this one says nothing. */
+  forget(target: Target): void {
+    this.#stop(target);
+    this.#followed = this.#followed?.filter((each) => each.target !== target);
+  }
+
+  /** The usual samples miss the scripts that follow a page at once. */
+  reportLackedCode(target: Target): void {
+    const health = this.#health;
+    const now = Date.now();
+    const subject = `files of ${target.cluster_id}`;
+    if (!health.hasRoomForSample() || !health.sampler.takes(subject, stickyKeyOf(this.#visit), now)) return;
+    health.sample({ ...this.#baseOf(target, now), result: "refused", refusal: "file", ms: 0 }, false);
+  }
+
+  #baseOf(target: Target, now: Millis): Followed["base"] {
+    const { namespace, name } = this.#service;
+    const health = this.#health;
+    const client = stickyKeyOf(this.#visit);
+    const visitor = health.stickyKey ?? client;
+    const { method, path, headers } = this.#visit;
+    return {
+      id: Math.floor(Math.random() * 2 ** 32),
+      at: now,
+      namespace,
+      service: name,
+      cluster: target.cluster_id,
+      endpoint: hash32(target.url),
+      visitor: hash32(visitor) >>> VISITOR_SHIFT,
+      ...(visitor !== client && { client: hash32(client) >>> VISITOR_SHIFT }),
+      ...health.restriction,
+      page: hash32(path),
+      kind: kindOf(this.#visit),
+      isDocument: method === "GET" && (headers.get("accept")?.startsWith("text/html,application/xhtml") ?? false),
+      isRepeat: this.#attempts > 1,
+    };
   }
 
   /** A hedge has won. That is worth a call to the hubs only if the endpoint's silence outlasts a pause. */
@@ -181,6 +203,12 @@ export class Sampling implements Observer {
     // An endpoint that lacks the session redirects a read to its login, which shows nothing about the page.
     const isTurnedAway = this.trial === "peer" && this.#visit.method === "GET" && answer.headers.get("location");
     return isTurnedAway || statusOf(answer, end) >= 400 ? "refused" : "served";
+  }
+
+  #reportResponse(followed: Followed, result: Sample["result"], ms: DurationMs, answer: Answer | null): void {
+    const isExplained =
+      answer && result === "refused" && this.#health.hasCanary() && mayStemFromMove(this.#visit, answer.status);
+    this.#report(isExplained ? { ...followed, base: { ...followed.base, refusal: "move" } } : followed, result, ms);
   }
 
   #report(followed: Followed, result: Sample["result"], ms: DurationMs, mayAlarm = true): void {

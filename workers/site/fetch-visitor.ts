@@ -9,7 +9,7 @@ import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { relayed } from "../../lib/proxy/relays.ts";
 import { Unsent } from "../../lib/proxy/transport.ts";
 import { hasCredentials, isWebSocket } from "../../lib/proxy/upstream-request.ts";
-import { isFile } from "../../lib/visit/build-files.ts";
+import { isBuildFile } from "../../lib/visit/build-files.ts";
 import type { AnswerEdit, RequestEdit } from "../../lib/visit/messages.ts";
 import { FetchTransport } from "../base/proxy/transport.ts";
 import type { Scope } from "./follower.ts";
@@ -45,7 +45,7 @@ export class FetchVisitor implements Visitor<Response> {
     if (!env.MPREG_SELF_HOSTED && visit.address) headers.set("cf-connecting-ip", visit.address);
     if (this.isUpgrade) headers.set("upgrade", "websocket");
     const mayCache = service.rules.cache ?? this.#mayCacheByDefault(headers);
-    if (builds && isFile(visit)) this.#released = new ReleasedFile(authority + visit.path, builds);
+    if (builds && isBuildFile(visit)) this.#released = new ReleasedFile(authority + visit.path, builds);
     return new FetchTransport({
       request,
       method,

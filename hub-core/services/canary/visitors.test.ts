@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { noFigures } from "../traffic/figures.ts";
 import type { Sample } from "../traffic/samples.ts";
 import { VisitorComparison } from "./visitors.ts";
 
@@ -29,4 +30,25 @@ test("CANARY-10: pages that both versions lack stop nothing, and one visitor onl
     proof: null,
     isDoubtful: true,
   });
+});
+
+test.each([
+  ["all requests for a minute", 500, 100, true],
+  ["all requests for a few seconds", 100, 100, false],
+  ["half of the requests for a minute", 500, 50, false],
+])("CANARY-10: refusals that a move explains, at %s (%i ms apart, %i of 100), stop it: %s", (_, ms, bad, isStopped) => {
+  const comparison = compared((isNew, n) => ({ at: n * ms, ...(isNew && { result: "refused", refusal: "move" }) }));
+  comparison.count("old", { ...noFigures(), statuses: [0, 100, 0, 0, 0] });
+  comparison.count("new", { ...noFigures(), statuses: [0, 100 - bad, 0, bad, 0] });
+  expect([comparison.proof !== null, comparison.isDoubtful]).toEqual([isStopped, bad > 50]);
+});
+
+test("CANARY-10: a missing script counts after its page, and once for each visitor", () => {
+  const lacking = (visitorOf: (n: number) => number): VisitorComparison =>
+    compared((isNew, n) => {
+      const isScript = isNew && n % 8 === 4;
+      return isScript ? { visitor: visitorOf(n), result: "refused", refusal: "file" } : {};
+    });
+  expect(lacking((n) => n - 4).proof).toMatchObject({ old: { failed: 0 } });
+  expect(lacking(() => 0).proof).toBeNull();
 });

@@ -12,6 +12,13 @@ import type { VisitorFilter } from "../serving/visitor-filter.ts";
  */
 export const RESULTS = ["served", "refused", "failed", "cut", "waiting", "unanswered"] as const;
 
+/**
+ * What a refusal says about a version during a canary, if it is not simply the version's fault.
+ * - `move`: the request may depend on a page or a session of the other version.
+ * - `file`: the version lacks a script or a style of its own.
+ */
+export const REFUSALS = ["move", "file"] as const;
+
 export interface EndpointName {
   readonly namespace: string;
   readonly service: string;
@@ -42,6 +49,7 @@ export interface Sample extends EndpointName {
   /** The response had begun, so that no peer could have repeated the request. A `cut` one always had. */
   readonly isInBody?: boolean | undefined;
   readonly result: (typeof RESULTS)[number];
+  readonly refusal?: (typeof REFUSALS)[number] | undefined;
   /** How long the visitor has waited. */
   readonly ms: DurationMs;
 }
