@@ -6,11 +6,11 @@ import { hurtsVisitors, isOutage, subjectOf } from "./faults.ts";
 import { beganTogether } from "./grouping.ts";
 import type { Incident } from "./ledger.ts";
 import { lastClusterOf } from "./lost-clusters.ts";
-import type { Fault, IncidentReport } from "./records.ts";
-import { causeOf, impactOf, isStranded, resolutionOf, severityOf, summaryOf } from "./wording.ts";
+import { type Fault, filtersIn, filtersNamedBy, type IncidentReport } from "./records.ts";
+import { causeOf, impactOf, resolutionOf, severityOf, strandedOf, summaryOf } from "./wording.ts";
 
 /** The degrees of harm to visitors. */
-const HARM = { none: 0, errors: 1, outage: 2 } as const;
+const HARM = { none: 0, errors: 1, outageOfFilter: 2, outage: 3 } as const;
 
 export function announcementsOf(incident: Incident, before: IncidentReport | null): Announcement[] {
   const { id, report: whole } = incident;
@@ -64,7 +64,7 @@ function updateOf(
     // The first harm has the same id on both sides of a partition.
     if (!earlier.faults.some(hurtsVisitors)) return { phase: "worsened" };
     // A report does not remember that no cluster could take over. The fixed round announces that only once.
-    return { phase: "worsened", round: announced === HARM.none || lasting.some(isOutage) ? round : 1 };
+    return { phase: "worsened", round: announced === HARM.none || lasting.some(isOutage) ? round : -harm };
   }
   if (hasFurtherOutage(report, earlier)) return { phase: "worsened", round };
   // The last message has named the clusters of other regions as the remedy.
@@ -74,7 +74,11 @@ function updateOf(
 }
 
 function harmOf(report: IncidentReport, faults: readonly Fault[]): number {
-  if (faults.some(isOutage) || isStranded(report)) return HARM.outage;
+  const filters = [
+    ...faults.filter(isOutage).map(filtersIn),
+    ...strandedOf(report).map(({ remaining }) => filtersNamedBy(remaining[0])),
+  ];
+  if (filters.length > 0) return filters.some(({ length }) => length === 0) ? HARM.outage : HARM.outageOfFilter;
   return faults.some(hurtsVisitors) ? HARM.errors : HARM.none;
 }
 

@@ -18,6 +18,8 @@ class Traffic {
     catalog: this.#catalog,
     splits: {},
     sick: [],
+    filtersOf: () => [],
+    allowsLastResorts: () => true,
     lacksRecords: false,
     activeOf: () => this.active,
   }));

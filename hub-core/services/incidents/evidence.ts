@@ -5,27 +5,30 @@ import type { Splits } from "../../base/config/hub-config.ts";
 import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import type { ClusterRecord } from "../../base/wire/catalog.ts";
+import { type ClusterRecord, ID_BYTES } from "../../base/wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { MadeDecision } from "../../catalog/replay/index.ts";
-import { onItsSide, withheldIn } from "../../catalog/routing/index.ts";
+import { onItsSide } from "../../catalog/routing/index.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { Host, States } from "../../hub/feature.ts";
 import { readmissionText } from "../active/text.ts";
 import { singleActiveIn } from "../declaration/declaration.ts";
-import { isSick } from "../passive-health/sick-endpoint.ts";
-import { type ServingState, serversOf } from "../serving/serving.ts";
+import { visitedStateOf } from "../serving/hub-state.ts";
+import type { Server, ServingState } from "../serving/serving.ts";
+import { isSick, type VisitorGroup } from "../serving/visitors.ts";
+import { answeringLastResorts, isInWindow } from "./outages.ts";
 import {
   type AffectedService,
   DETAIL_BYTES,
   FALLBACK_OF,
   type Fault,
   NO_FAILOVER,
+  noneFor,
   type PriorChange,
 } from "./records.ts";
 import type { Scene, Serving } from "./scene.ts";
 
-export type Sources = Pick<Host, "missingHubs" | "registry"> &
+export type Sources = Pick<Host, "missingHubs" | "now" | "registry"> &
   States<"active" | "canaries" | "declarations" | "passiveHealth" | "traffic">;
 
 type Service = Pick<AffectedService, "namespace" | "name">;
@@ -35,6 +38,8 @@ const LOOK_BACK_MS: DurationMs = 30 * 60_000;
 const LOOK_AHEAD_MS: DurationMs = 1_000;
 const MAX_DECISIONS = 3;
 const MOST_REMAINING = 3;
+/** Stands for the remaining clusters if each serves only some of the visitors. */
+const OTHERS = "other clusters";
 
 const OF_CLUSTER: Readonly<Record<string, string>> = {
   "cluster.drain": "was drained",
@@ -77,13 +82,18 @@ function lacksQuorum(faults: readonly Fault[]): boolean {
 }
 
 /** A change of the active cluster counts as done unless its promotion fails, because requests wait for it. */
-export function servingIn({ registry, canaries, active, passiveHealth, missingHubs }: Sources): Serving {
+export function servingIn(sources: Sources): Serving {
+  const {
+    active,
+    passiveHealth: { sick },
+    missingHubs,
+  } = sources;
   const activeOf: ServingState["activeOf"] = (namespace, service) => {
     const { change, cluster_id } = active.of(namespace, service) ?? {};
     return change?.error === null ? change.to : cluster_id;
   };
   const lacksRecords = missingHubs.all.length > 0;
-  return { catalog: registry.catalog, splits: canaries.splits, activeOf, sick: passiveHealth.sick, lacksRecords };
+  return { ...visitedStateOf(sources, sick), activeOf, sick, lacksRecords };
 }
 
 /** Adds the reason to the outage of a service whose other clusters wait for their readmission, and removes it later. */
@@ -103,61 +113,52 @@ export function* withRemainingOf(
   sources: Sources,
   scene: Scene,
 ): Iterable<AffectedService> {
-  for (const service of services) yield withRemaining(service, faults, sources, scene);
+  for (const { namespace, name } of services) yield withRemaining({ namespace, name }, faults, sources, scene);
 }
 
-function withRemaining(
-  { namespace, name }: Service,
-  faults: readonly Fault[],
-  sources: Sources,
-  { serving, sites }: Scene,
-): AffectedService {
-  if (sites.isPaused(namespace, name)) return { namespace, name, remaining: [] };
-  const { automatic_failover: isAutomatic, former_primaries: former = [] } = sources.active.of(namespace, name) ?? {};
+/** Names only clusters that all visitors of the failed ones may use. */
+function withRemaining(service: Service, faults: readonly Fault[], sources: Sources, scene: Scene): AffectedService {
+  const { namespace, name } = service;
+  const active = sources.active.of(namespace, name);
   // Without a quorum, no lease for an active cluster is renewed.
-  if (isAutomatic !== undefined && lacksQuorum(faults)) return { namespace, name, remaining: [] };
+  if (scene.sites.isPaused(namespace, name) || (active && lacksQuorum(faults))) return { ...service, remaining: [] };
   const lasting = faults.filter(({ kind, end }) => kind !== "endpoint" && !end);
   // A failover follows failed checks, and errors do not cause one.
   const hasErrors = lasting.some(
     (fault) => fault.kind === "errors" && fault.clusterId && fault.namespace === namespace && fault.name === name,
   );
-  // The active cluster gets the requests, whatever its version is.
-  const splits = isAutomatic === undefined ? serving.splits : {};
-  const withheld = withheldIn(serving.catalog, splits, { namespace, service: name });
-  const remains = (cluster: ClusterView): boolean =>
-    serversOf({ ...serving, splits, catalog: { clustersOffering: () => [cluster] } }, namespace, name)
-      .filter(({ isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isSick(cluster, name, serving.sick))
-      .some(({ id, hold }) =>
-        hold === "standby"
-          ? isAutomatic && !hasErrors && !former.includes(id)
-          : hold !== "stopped" && !withheld.has(id),
-      );
-  // Judging every cluster of every service would stop a hub with a full catalog for a second.
-  const firstAmong = (clusters: readonly ClusterView[] = []): string[] => {
-    let first: string[] = [];
-    for (const cluster of clusters) {
-      const id = cluster.record.clusterId;
-      const last = first[MOST_REMAINING - 1];
-      if ((last === undefined || id < last) && remains(cluster)) first = firstOf([...first, id]);
-    }
-    return first;
-  };
-  // The fault may have reached the neighbours too, and no message would say so.
+  const isSuccessor = ({ id, hold, isHealthy, cluster }: Server): boolean =>
+    hold === "standby" &&
+    isHealthy &&
+    !active?.former_primaries?.includes(id) &&
+    !isSick(cluster, name, scene.serving.sick);
+  const isLost = touchedBy(lasting);
   const regions = new Set(faults.map(({ region }) => region));
-  const { near, far } = Object.groupBy(serving.catalog.clustersOffering(name), ({ record }) =>
-    regions.has(record.region) ? "near" : "far",
+  const remainingFor = (group: VisitorGroup): { readonly id: string; readonly isNear: boolean }[] => {
+    const successors = active?.automatic_failover && !hasErrors ? group.allowed.filter(isSuccessor) : [];
+    const untouched = [[...group.able, ...successors], group.lastResorts.filter(isInWindow)]
+      .map((servers) => servers.filter(({ cluster }) => !isLost(cluster)))
+      .find((servers) => servers.length > 0);
+    if (untouched) return untouched.map(({ id, cluster }) => ({ id, isNear: regions.has(cluster.record.region) }));
+    const answering = answeringLastResorts({ namespace, service: name }, group, scene);
+    return answering.map(({ id }) => ({ id: cutToBytes(`the last resort ${id}`, ID_BYTES), isNear: true }));
+  };
+  const all = scene.groupsOf(namespace, name);
+  const isTouched = touchedBy(faults);
+  const affected = all.filter(
+    ({ hasVisitors, allowed }) => hasVisitors && allowed.some(({ cluster }) => isTouched(cluster)),
   );
-  let remaining = firstAmong(far);
-  if (remaining.length === 0) remaining = firstAmong(near);
-  if (remaining.length === 0) {
-    // A cluster in its window may be the last resort.
-    const lastResorts = serversOf(serving, namespace, name).filter(
-      ({ serves, cluster }) => serves && cluster.record.state === "maintenance" && !isTouched(cluster, lasting),
-    );
-    remaining = firstOf(lastResorts.map(({ id }) => id));
-  }
-  if (remaining.length === 0) remaining = firstOf(fallbacksOf({ namespace, name }, sources));
-  return { namespace, name, remaining };
+  const groups = affected.length > 0 ? affected : all.slice(0, 1);
+  const remaining = groups.map(remainingFor);
+  const stranded = groups.filter((_, index) => remaining[index]?.length === 0).map(({ text }) => text);
+  if (stranded.includes("")) return { ...service, remaining: firstOf(fallbacksOf(service, sources)) };
+  if (stranded.length > 0) return { ...service, remaining: [cutToBytes(noneFor(stranded), ID_BYTES)] };
+  const [first = [], ...others] = remaining;
+  const ofOthers = others.map((each) => new Set(each.map(({ id }) => id)));
+  const common = first.filter(({ id }) => ofOthers.every((each) => each.has(id)));
+  // The fault may have reached the neighbours too, and no message would say so.
+  const named = common.some(({ isNear }) => !isNear) ? common.filter(({ isNear }) => !isNear) : common;
+  return { ...service, remaining: named.length > 0 ? firstOf(named.map(({ id }) => id)) : [OTHERS] };
 }
 
 function firstOf(names: readonly string[]): string[] {
@@ -168,7 +169,7 @@ function firstOf(names: readonly string[]): string[] {
 function fallbacksOf({ namespace, name }: Service, { declarations }: Sources): string[] {
   return (declarations.of(namespace)?.declaration.sites ?? [])
     .filter(({ service, delivery, fallback }) => service === name && delivery === "dns" && fallback)
-    .map(({ hosts, fallback }) => cutToBytes(`${FALLBACK_OF}${hosts[0]} (${fallback})`, 128));
+    .map(({ hosts, fallback }) => cutToBytes(`${FALLBACK_OF}${hosts[0]} (${fallback})`, ID_BYTES));
 }
 
 /** Returns the changes before `beganAt` that concern these services or the whole federation, newest first. */
@@ -238,7 +239,7 @@ export function sampleQuestions(
   const routed = services.filter(({ namespace, name }) => !sources.active.of(namespace, name));
   const clients = routed.flatMap(({ namespace, name }) =>
     clustersServing(sources.registry.catalog, namespace, name)
-      .filter((cluster) => isTouched(cluster, faults))
+      .filter(touchedBy(faults))
       .map(({ record }) => ({ namespace, service: name, record })),
   );
   return clients.slice(0, MAX_DECISIONS).map(({ namespace, service, record }, index) => {
@@ -257,8 +258,8 @@ export function sampleQuestions(
   });
 }
 
-function isTouched({ record }: ClusterView, faults: readonly Fault[]): boolean {
-  return faults.some(({ kind, name, clusterId }) =>
-    kind === "region" ? name === record.region : clusterId === record.clusterId,
-  );
+function touchedBy(faults: readonly Fault[]): (cluster: ClusterView) => boolean {
+  const regions = new Set(faults.flatMap(({ kind, name }) => (kind === "region" ? name : [])));
+  const clusters = new Set(faults.map(({ clusterId }) => clusterId));
+  return ({ record }) => regions.has(record.region) || clusters.has(record.clusterId);
 }

@@ -16,6 +16,7 @@ import type { OutsideResult } from "../../sites/outside/check.ts";
 import type { Site } from "../declaration/declaration.ts";
 import type { SickEndpointAnswer } from "../passive-health/answers.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
+import type { VisitorFilter } from "../serving/visitor-filter.ts";
 import { addResponse, noFigures } from "../traffic/figures.ts";
 import { RECENT_MS } from "../traffic/recent-visits.ts";
 import { MAX_VISITED } from "../traffic/records.ts";
@@ -1704,4 +1705,107 @@ test("INC-3: slow responses and 404s open no incident", () => {
     lab.world.run(1_000);
   }
   expect(lab.list()).toEqual([]);
+});
+
+const EU = [{ name: "jurisdiction", values: ["eu"] }];
+
+/** The tenants with the jurisdiction `eu` may use only `api-eu`. Other visitors may also use `api-1`. */
+class TenantLab extends FetchLab {
+  constructor() {
+    super();
+    this.add("api-eu", { jurisdiction: "eu", deregisterAfterMs: 0 });
+    this.fetch(2, { "api-1": "served", "api-eu": "served" });
+    for (const filter of [[], EU]) this.arrive(filter, true);
+  }
+
+  /** Reports three visitors with the filter. */
+  arrive(filter: VisitorFilter, isServed: boolean): void {
+    const report = {
+      namespace: "default",
+      service: "api",
+      filter,
+      visitors: [1, 2, 3],
+      isServed,
+      hasFailed: !isServed,
+    };
+    this.world.act("west", (hub, { now }) => hub.features.view.traffic.filters.count([report], now));
+    this.world.run(2_000);
+  }
+
+  get types(): string[] {
+    return this.messages.map(({ type }) => type);
+  }
+}
+
+const EU_IS_DOWN = "Visitors of api with jurisdiction eu get errors, because no healthy cluster is left to serve them.";
+
+test.each([
+  ["is dead", (lab: TenantLab) => lab.fail("api-eu", 5_000)],
+  ["hangs", (lab: TenantLab) => lab.fetch(50, { "api-eu": "unanswered", "api-1": "served" })],
+  ["answers 500", (lab: TenantLab) => lab.fetch(50, { "api-eu": "failed", "api-1": "served" })],
+  [
+    "is drained",
+    (lab: TenantLab) => {
+      lab.do("west", { kind: "cluster-drain", clusterId: "api-eu" });
+      lab.world.run(3_000);
+      expect(lab.list()).toEqual([]);
+      lab.arrive(EU, false);
+    },
+  ],
+])("INC-22: one critical alert names the filter whose only copy %s, and ends when it serves again", (_, harm) => {
+  const lab = new TenantLab();
+  harm(lab);
+  expect(lab.list()).toMatchObject([{ state: "open", severity: "critical", impact: EU_IS_DOWN }]);
+  expect(lab.texts).toEqual([expect.stringContaining("Visitors of api with jurisdiction eu get errors")]);
+  lab.dead.clear();
+  lab.do("west", { kind: "cluster-undrain", clusterId: "api-eu" });
+  lab.fetch(45, { "api-eu": "served", "api-1": "served" });
+  expect(lab.types).toEqual(ONE_ALERT);
+});
+
+test("INC-22: the outage of a filter outlasts its copy's removal, and the loss of all copies is announced", () => {
+  const lab = new TenantLab();
+  lab.fail("api-eu", 5_000);
+  lab.remove("api-eu");
+  lab.wait(RECENT_MS);
+  expect(lab.outage).toMatchObject({ state: "open", impact: EU_IS_DOWN });
+  lab.messages.length = 0;
+  lab.fail("api-1", 5_000);
+  expect(lab.texts).toContainEqual(expect.stringContaining("Visitors of api get errors"));
+});
+
+test("INC-22: an alert names only copies that the visitors of the failed one may use", () => {
+  const lab = new TenantLab();
+  lab.add("api-eu-2", { jurisdiction: "eu" });
+  lab.fail("api-eu", 5_000);
+  expect(lab.list()).toMatchObject([{ severity: "warning", impact: "Visitors of api can be served by api-eu-2." }]);
+});
+
+test("INC-22: neither a mistyped tag nor a retired filter opens an incident", () => {
+  const lab = new TenantLab();
+  lab.remove("api-eu");
+  lab.arrive([{ name: "tags", values: ["glod"] }], false);
+  lab.world.run(15_000);
+  expect(lab.list()).toEqual([]);
+});
+
+test("INC-22: a filter whose last resort serves is no outage, until it fails beside a copy that serves others", () => {
+  const lab = new TenantLab();
+  const { answerCheck } = lab.world;
+  lab.world.answerCheck = (id, url) => (id === "api-eu" ? { kind: "timeout" } : answerCheck(id, url));
+  lab.fetch(20, { "api-eu": "served", "api-1": "served" });
+  expect(lab.texts).toEqual([expect.stringMatching(/ Visitors of api can be served by the last resort api-eu\.$/)]);
+  lab.fetch(5, { "api-eu": "failed", "api-1": "served" });
+  expect(lab.list()).toMatchObject([{ severity: "critical", impact: EU_IS_DOWN }]);
+});
+
+test("INC-22: a copy that no hub can reach is no longer an outage once it has served visitors as the last resort", () => {
+  const lab = new FetchLab();
+  lab.add("api-1", { deregisterAfterMs: 0 });
+  lab.fetch(2, { "api-1": "served" });
+  lab.dead.add("api-1");
+  lab.fetch(5, { "api-1": "served" });
+  expect(lab.outage).toMatchObject({ severity: "critical" });
+  lab.fetch(20, { "api-1": "served" });
+  expect(lab.outage).toMatchObject({ severity: "warning", impact: expect.stringContaining("last resort api-1") });
 });

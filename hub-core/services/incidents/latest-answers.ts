@@ -6,14 +6,10 @@
 import { BoundedMap } from "../../base/bounded-map.ts";
 import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { type ServiceName, serviceKey } from "../active/lease.ts";
+import { serviceKey } from "../active/lease.ts";
 import { type Counted, MAX_SERIES, QUIET_MS } from "./error-rates.ts";
+import { type Doubt, serviceAtCluster } from "./outages.ts";
 import { type Answering, MAX_ERROR_ALARMS } from "./records.ts";
-
-/** A service whose visitors may be harmed since that time. */
-export interface Doubt extends ServiceName {
-  readonly since: Millis;
-}
 
 /** Requests are reported late, so a success counts only this long unless it is clearly newer than the doubt. */
 const REPORTED_WITHIN_MS: DurationMs = 15_000;
@@ -32,7 +28,7 @@ interface Latest {
 const NONE: Latest = { at: Number.NEGATIVE_INFINITY, failed: 1, exceededAt: Number.NEGATIVE_INFINITY };
 
 export class LatestAnswers {
-  readonly #latest = new BoundedMap<string, Latest>(MAX_SERIES, () => this.#drops?.dropped("error_series"));
+  readonly #latest = new BoundedMap<string, Latest>(2 * MAX_SERIES, () => this.#drops?.dropped("error_series"));
   /** The result of the last review for each doubted service. */
   #reviewed = new Map<string, boolean | null>();
   #dueAt: Millis = Number.POSITIVE_INFINITY;
@@ -45,7 +41,10 @@ export class LatestAnswers {
   /** Returns true if a review is needed. */
   count(rows: readonly Counted[], now: Millis): boolean {
     let hasChanged = false;
-    for (const [key, own] of Map.groupBy(rows, serviceKey)) {
+    const ofClusters = rows.flatMap((row) =>
+      row.clusterId === null ? [] : { ...row, service: serviceAtCluster(row.service, row.clusterId) },
+    );
+    for (const [key, own] of Map.groupBy([...rows, ...ofClusters], serviceKey)) {
       const requests = own.reduce((sum, row) => sum + row.requests, 0);
       if (requests === 0) continue;
       const share = own.reduce((sum, row) => sum + row.failed + (row.abandoned ?? 0), 0) / requests;
@@ -72,12 +71,13 @@ export class LatestAnswers {
   review(doubts: readonly Doubt[], now: Millis): Answering[] {
     this.#dueAt = Number.POSITIVE_INFINITY;
     this.#reviewed = new Map();
-    const known = doubts.flatMap(({ since, ...name }) => {
+    const known = doubts.flatMap(({ since, isLikelyDead, ...name }) => {
       if (this.#reviewed.has(serviceKey(name))) return [];
       const { at, failed, exceededAt } = this.#latest.get(serviceKey(name)) ?? NONE;
       const isCalm = Math.abs(now - exceededAt) >= CALM_MS;
       const isServed = failed <= MOST_FAILED && isCalm;
-      const until = at + (at > since + REPORTED_WITHIN_MS ? QUIET_MS : REPORTED_WITHIN_MS);
+      const isNewer = at > since + REPORTED_WITHIN_MS;
+      const until = at + (isNewer ? QUIET_MS : isLikelyDead ? Number.NEGATIVE_INFINITY : REPORTED_WITHIN_MS);
       this.#reviewed.set(serviceKey(name), now < until ? isServed : null);
       if (now >= until) return [];
       this.#dueAt = Math.min(this.#dueAt, until, isCalm ? until : exceededAt + CALM_MS);

@@ -20,25 +20,17 @@ import {
   withFormerPrimaries,
   withRemainingOf,
 } from "./evidence.ts";
-import {
-  causesFirst,
-  findFaults,
-  hurtsVisitors,
-  isAnswering,
-  isOutage,
-  outcomeOf,
-  sharedBy,
-  sizeOf,
-  subjectOf,
-} from "./faults.ts";
+import { causesFirst, findFaults, hurtsVisitors, isOutage, outcomeOf, sharedBy, sizeOf, subjectOf } from "./faults.ts";
 import { incidentFor } from "./grouping.ts";
 import { keepDecisions } from "./kept-decisions.ts";
 import type { Ledger } from "./ledger.ts";
+import { isAnswering } from "./outages.ts";
 import {
   affectedService,
   endpointsIn,
   type Fault,
   fault as faultCodec,
+  filtersIn,
   type IncidentReport,
   MAX_SERVICES_NAMED,
   priorChange,
@@ -330,7 +322,10 @@ function join({ faults, positions, current }: Draft, { occurrence: _, notBefore:
   const index = positions.get(subject) ?? faults.length;
   const known = faults[index];
   if (known) {
-    const saysMore = fault.seen.length > known.seen.length || endpointsIn(fault) > endpointsIn(known);
+    const saysMore =
+      fault.seen.length > known.seen.length ||
+      endpointsIn(fault) > endpointsIn(known) ||
+      filtersIn(fault).join() !== filtersIn(known).join();
     faults[index] = { ...known, ...sharedBy(known, fault), end: null, seen: saysMore ? fault.seen : known.seen };
   } else if (faults.length < MAX_DRAFTED || fault.kind !== "cluster") {
     positions.set(subject, index);

@@ -2,8 +2,7 @@
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { CLUSTER_DEFAULTS, type ClusterRecord } from "../../base/wire/catalog.ts";
 import { isFromConsul } from "../serving/consul-maintenance.ts";
-import { serversOf } from "../serving/serving.ts";
-import type { Fault } from "./records.ts";
+import { type Fault, filtersIn } from "./records.ts";
 import type { Scene } from "./scene.ts";
 
 /** Covers the pause before a check is repeated, or the time in which a failure reaches the recorder. */
@@ -21,8 +20,10 @@ export function isOnTrial(record: ClusterRecord, outage: Fault): boolean {
 }
 
 /** When the first of the serving clusters would have been found dead. No record shows that a check has passed. */
-export function trialEndOf(outage: Fault, { serving, stateBeganAt }: Scene, unhealthyThreshold: number): Millis {
-  const ends = serversOf(serving, outage.namespace ?? "", outage.name)
+export function trialEndOf(outage: Fault, { groupsOf, stateBeganAt }: Scene, unhealthyThreshold: number): Millis {
+  const filters = filtersIn(outage);
+  const ends = groupsOf(outage.namespace ?? "", outage.name)
+    .flatMap(({ text, allowed }) => ((filters.length > 0 ? filters.includes(text) : text === "") ? allowed : []))
     .filter(({ serves }) => serves)
     .map(({ cluster: { record } }) => {
       if (!isOnTrial(record, outage)) return 0;

@@ -7,6 +7,8 @@ import {
   endpointsIn,
   FALLBACK_OF,
   type Fault,
+  filtersIn,
+  filtersNamedBy,
   type IncidentReport,
   MAX_SERVICES_NAMED,
   NO_FAILOVER,
@@ -62,13 +64,16 @@ export function summaryOf(report: IncidentReport): string {
     case "errors": {
       const ids = [...new Set(report.faults.flatMap(({ clusterId }) => clusterId ?? []))];
       const at = ids.length > 0 ? ` at ${titled("cluster", ids)}` : "";
-      const event = named("service").includes(cause.name)
-        ? `${titled("Service", named("service"))} went down, with errors`
+      const down = report.faults.flatMap((each) =>
+        each.kind === "service" && filtersIn(each).length === 0 ? each.name : [],
+      );
+      const event = down.includes(cause.name)
+        ? `${titled("Service", down)} went down, with errors`
         : `Errors of ${titled("the service", named("errors"))} rose`;
       return `${event}${at}${ids.length > 1 ? evidenceAt(cause.clusterId) : evidence}.`;
     }
     case "service":
-      return `${titled("Service", named("service"))} had no healthy cluster left${evidence}.`;
+      return `${titled("Service", named("service"))} had no healthy cluster left${report.faults.every((each) => each.kind !== "service" || filtersIn(each).length > 0) ? ` for ${listed(report.faults.flatMap(filtersIn))}` : ""}${evidence}.`;
     case "endpoint": {
       const ids = named("endpoint");
       const faults = report.faults.filter(({ kind }) => kind === "endpoint");
@@ -117,12 +122,16 @@ export function impactOf(
     const remedy = hasVanished ? " If the service was retired on purpose, end this incident." : "";
     const details = faults.flatMap(({ end, seen }) => (end ? [] : seen.map(({ detail }) => detail)));
     const reasons = details.filter((detail) => detail.startsWith(NO_FAILOVER)).slice(0, MOST_NAMED);
-    const outage = `Visitors of ${listed(current("service"))} get errors${untilFallback(current("service"), services)}, because no ${reasons.length > 0 ? "cluster with the current data" : "healthy cluster"} is left to serve them.${remedy}`;
+    const harmed = faults.flatMap((each) =>
+      each.kind === "service" && !each.end ? visitorsOf(each.name, filtersIn(each)) : [],
+    );
+    const outage = `Visitors of ${listed(harmed)} get errors${untilFallback(current("service"), services)}, because no ${reasons.length > 0 ? "cluster with the current data" : "healthy cluster"} is left to serve them.${remedy}`;
     return [outage, ...reasons].join(" ");
   }
-  const stranded = services.filter(({ remaining }) => remaining.every(isFallback));
-  if (isStranded({ faults, services }))
-    return `Visitors of ${listed(current("errors"))} get errors, and no other cluster can take over.`;
+  const stranded = services.filter(lacksClusters);
+  const failing = strandedOf({ faults, services });
+  if (failing.length > 0)
+    return `Visitors of ${strandedVisitors(failing)} get errors, and no other cluster can take over.`;
   if (current("errors").length > 0) return `Some visitors of ${listed(current("errors"))} get errors.`;
   const unreached = faults.find(({ kind, end }) => kind === "site" && !end);
   if (unreached) {
@@ -136,7 +145,7 @@ export function impactOf(
   if (current("disk").length > 0) return "A hub with a full disk refuses changes.";
   const lacksQuorum = current("quorum").length > 0;
   if (stranded.length > 0)
-    return `Visitors of ${names(stranded)} may get errors${untilFallback(
+    return `Visitors of ${strandedVisitors(stranded)} may get errors${untilFallback(
       stranded.map(({ name }) => name),
       stranded,
     )}, because no other cluster can take over${lacksQuorum ? ", or be active without a quorum" : ""}.`;
@@ -150,13 +159,23 @@ export function impactOf(
   return `Visitors of ${names(services)} can be served by ${others}${refusal}.${reservation}`;
 }
 
-/** True if a service has errors, and no other cluster can take over. */
-export function isStranded({ faults, services }: Pick<IncidentReport, "faults" | "services">): boolean {
-  return services.some(
-    ({ name, remaining }) =>
-      remaining.every(isFallback) &&
-      faults.some((fault) => fault.kind === "errors" && !fault.end && fault.name === name),
-  );
+/** The services that have errors, and for which no other cluster can take over. */
+export function strandedOf({ faults, services }: Pick<IncidentReport, "faults" | "services">): AffectedService[] {
+  const failing = new Set(faults.flatMap(({ kind, end, name }) => (kind === "errors" && !end ? name : [])));
+  return services.filter((service) => failing.has(service.name) && lacksClusters(service));
+}
+
+function lacksClusters({ remaining }: AffectedService): boolean {
+  return remaining.every(isFallback) || filtersNamedBy(remaining[0]).length > 0;
+}
+
+function strandedVisitors(services: readonly AffectedService[]): string {
+  return listed(services.map(({ name, remaining }) => visitorsOf(name, filtersNamedBy(remaining[0]))));
+}
+
+/** Such as `api with jurisdiction eu`. */
+function visitorsOf(service: string, filters: readonly string[]): string {
+  return filters.length > 0 ? `${service} with ${listed(filters, "or")}` : service;
 }
 
 function lacksRecords({ namespace, end, seen }: Fault): boolean {
