@@ -39,7 +39,7 @@ const LOOK_AHEAD_MS: DurationMs = 1_000;
 const MAX_DECISIONS = 3;
 const MOST_REMAINING = 3;
 /** Stands for the remaining clusters if each serves only some of the visitors. */
-const OTHERS = "other clusters";
+const OTHERS = "clusters that their filters allow";
 
 const OF_CLUSTER: Readonly<Record<string, string>> = {
   "cluster.drain": "was drained",

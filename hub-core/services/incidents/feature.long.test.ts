@@ -1785,6 +1785,7 @@ test("INC-22: neither a mistyped tag nor a retired filter opens an incident", ()
   const lab = new TenantLab();
   lab.remove("api-eu");
   lab.arrive([{ name: "tags", values: ["glod"] }], false);
+  lab.fetch(10, { "": "failed" }, { isSteered: true });
   lab.world.run(15_000);
   expect(lab.list()).toEqual([]);
 });
@@ -1794,7 +1795,9 @@ test("INC-22: a filter whose last resort serves is no outage, until it fails bes
   const { answerCheck } = lab.world;
   lab.world.answerCheck = (id, url) => (id === "api-eu" ? { kind: "timeout" } : answerCheck(id, url));
   lab.fetch(20, { "api-eu": "served", "api-1": "served" });
-  expect(lab.texts).toEqual([expect.stringMatching(/ Visitors of api can be served by the last resort api-eu\.$/)]);
+  expect(lab.texts).toEqual([
+    expect.stringMatching(/ Visitors of api can be served by clusters that their filters allow\.$/),
+  ]);
   lab.fetch(5, { "api-eu": "failed", "api-1": "served" });
   expect(lab.list()).toMatchObject([{ severity: "critical", impact: EU_IS_DOWN }]);
 });

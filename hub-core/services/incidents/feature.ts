@@ -100,9 +100,10 @@ function open(hub: Host & States<Needs>, { stored }: HubOptions): Incidents {
   return opened;
 }
 
+/** Leaves out the visits whose filter fits no cluster. It may be mistyped, and one in use has a fault of its own. */
 export function countedOf(rows: readonly TrafficRow[], now: Millis): Counted[] {
   return rows
-    .filter((row) => isCurrent(row, now))
+    .filter((row) => isCurrent(row, now) && !(row.cluster === "" && row.isVisit && row.isSteered))
     .map((row) => {
       const { namespace, service, cluster, failovers } = row;
       return {

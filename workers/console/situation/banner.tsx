@@ -66,8 +66,8 @@ export function Banner(): VNode {
     );
   }
   const since = faults.find((fault) => fault.since)?.since;
-  const { outage, details } = impactOnClients(planet.nodes, declared.data?.services, planet.omitted);
-  const isHarmful = outage !== "" || ofVisitors.length > 0 || open.some(({ visitors_affected }) => visitors_affected);
+  const { outage, details } = impactOnClients(planet.nodes, declared.data?.services, planet.omitted, open);
+  const isHarmful = outage !== "" || ofVisitors.length > 0;
   return (
     <Box tone={bannerTone(worst, isHarmful)} headline={faults.map(({ title }) => title).join(" · ")}>
       {outage && <strong class="outage">{outage}</strong>}

@@ -1,10 +1,14 @@
 /** Describes how an outage affects writes and clients. */
 import type { ListedService } from "../../../hub-core/apply/answers.ts";
+import type { IncidentAnswer } from "../../../hub-core/services/incidents/index.ts";
 import { clusterCounts, totalOf } from "../cluster-counts.ts";
 import { downRegions } from "../hub-state.ts";
 import { listed } from "../parts/wording.ts";
 import type { Planet, PlanetNode } from "../planet.ts";
 import { type GroupWrites, isFailing } from "./writes.ts";
+
+/** The banner links to the other incidents. */
+const MOST_QUOTED = 2;
 
 export function impactOnWrites(writes: readonly GroupWrites[]): string {
   const inState = (wanted: GroupWrites["state"]): GroupWrites[] => writes.filter(({ state }) => state === wanted);
@@ -24,11 +28,15 @@ function withCause({ group, state, votes }: GroupWrites): string {
   return `${group} (${state === "no quorum" && votes ? `${votes.have} of ${votes.need} required votes` : state})`;
 }
 
-/** `outage` names the services that no cluster provides any more. It is empty if there are none. */
+/**
+ * `outage` says which visitors are not served, and is empty if all are. An open incident decides about its services,
+ * because the map shows neither filters nor last resorts.
+ */
 export function impactOnClients(
   nodes: readonly PlanetNode[],
   declared: readonly Pick<ListedService, "namespace" | "name" | "state">[] = [],
   omitted?: Planet["omitted"],
+  open: readonly Pick<IncidentAnswer, "impact" | "services" | "visitors_affected">[] = [],
 ): { outage: string; details: string } {
   const counts = clusterCounts({ nodes, omitted });
   const unverified = nodes.filter(({ state }) => state === "unverified").map(({ id }) => id);
@@ -38,15 +46,27 @@ export function impactOnClients(
   );
   const { unserved, rerouted } = omitted ?? affectedServices(nodes, down);
   const stuck = rerouted.names.filter((name) => down.has(name));
-  const moved = rerouted.names.filter((name) => !down.has(name));
+  const namesIn = (incidents: typeof open): Set<string> =>
+    new Set(incidents.flatMap(({ services }) => services.map((one) => fullName(one.namespace, one.name))));
+  const harmful = open.filter(({ visitors_affected }) => visitors_affected);
+  const [judged, harmed] = [namesIn(open), namesIn(harmful)];
+  const moved = rerouted.names.filter((name) => !down.has(name) && !harmed.has(name));
   const details = [
-    ...sentence(`Rerouted away from ${listed(rerouted.regions)}:`, moved, rerouted.count - stuck.length),
+    ...sentence(
+      `Rerouted away from ${listed(rerouted.regions)}:`,
+      moved,
+      rerouted.count - rerouted.names.length + moved.length,
+    ),
     ...(totalOf(counts, "critical") === 0 ? ["No registered cluster is down."] : []),
     ...sentence("Health is unknown for", unverified, totalOf(counts, "unverified")),
     ...sentence("Requests may fail at the edge of", downRegions(nodes)),
   ].join(" ");
-  const lost = [...unserved.names, ...stuck].sort();
-  return { outage: sentence("No cluster is left for", lost, unserved.count + stuck.length).join(""), details };
+  const lost = [...unserved.names, ...stuck].filter((name) => !judged.has(name)).sort();
+  const outage = [
+    ...harmful.slice(0, MOST_QUOTED).map(({ impact }) => impact),
+    ...sentence("No cluster is left for", lost, unserved.count - unserved.names.length + lost.length),
+  ];
+  return { outage: outage.join(" "), details };
 }
 
 function affectedServices(

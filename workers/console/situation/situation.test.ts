@@ -143,6 +143,18 @@ test("a healthy standby does not count as rerouting", () => {
   });
 });
 
+test("the banner follows an open incident about filters and last resorts, which the map does not show", () => {
+  const services = [{ namespace: "default", name: "a" }];
+  const impact = "Visitors of a with jurisdiction eu get errors.";
+  const half = [cluster("critical", ["a"]), cluster("passing", ["a"])];
+  expect(impactOnClients(half, [], undefined, [{ services, impact, visitors_affected: true }])).toEqual({
+    outage: impact,
+    details: "",
+  });
+  const warning = { services, impact: "Visitors of a can be served by the last resort c.", visitors_affected: false };
+  expect(impactOnClients([cluster("critical", ["a"])], [], undefined, [warning]).outage).toBe("");
+});
+
 test("the banner of a large federation counts the clusters and services that its nodes leave out", () => {
   const nodes = [hub("eu"), cluster("critical", ["web"])];
   const omitted = {
