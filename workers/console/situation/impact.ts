@@ -36,7 +36,7 @@ export function impactOnClients(
   nodes: readonly PlanetNode[],
   declared: readonly Pick<ListedService, "namespace" | "name" | "state">[] = [],
   omitted?: Planet["omitted"],
-  open: readonly Pick<IncidentAnswer, "impact" | "services" | "visitors_affected">[] = [],
+  open: readonly Pick<IncidentAnswer, "faults" | "impact" | "services" | "visitors_affected">[] = [],
 ): { outage: string; details: string } {
   const counts = clusterCounts({ nodes, omitted });
   const unverified = nodes.filter(({ state }) => state === "unverified").map(({ id }) => id);
@@ -46,10 +46,10 @@ export function impactOnClients(
   );
   const { unserved, rerouted } = omitted ?? affectedServices(nodes, down);
   const stuck = rerouted.names.filter((name) => down.has(name));
-  const namesIn = (incidents: typeof open): Set<string> =>
-    new Set(incidents.flatMap(({ services }) => services.map((one) => fullName(one.namespace, one.name))));
+  const judged = new Set(open.flatMap(({ services }) => services.map((one) => fullName(one.namespace, one.name))));
   const harmful = open.filter(({ visitors_affected }) => visitors_affected);
-  const [judged, harmed] = [namesIn(open), namesIn(harmful)];
+  const outages = open.flatMap(({ faults }) => faults.filter(({ kind, ended_at }) => kind === "service" && !ended_at));
+  const harmed = new Set(outages.map(({ namespace, name }) => fullName(namespace ?? "", name)));
   const moved = rerouted.names.filter((name) => !down.has(name) && !harmed.has(name));
   const details = [
     ...sentence(

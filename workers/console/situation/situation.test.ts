@@ -146,12 +146,19 @@ test("a healthy standby does not count as rerouting", () => {
 test("the banner follows an open incident about filters and last resorts, which the map does not show", () => {
   const services = [{ namespace: "default", name: "a" }];
   const impact = "Visitors of a with jurisdiction eu get errors.";
+  const where = { namespace: "default", region: null, cluster_id: null, seen: [] };
+  const faults = [{ kind: "service", name: "a", ...where, began_at: "", ended_at: null, outcome: null }] as const;
   const half = [cluster("critical", ["a"]), cluster("passing", ["a"])];
-  expect(impactOnClients(half, [], undefined, [{ services, impact, visitors_affected: true }])).toEqual({
+  expect(impactOnClients(half, [], undefined, [{ services, faults, impact, visitors_affected: true }])).toEqual({
     outage: impact,
     details: "",
   });
-  const warning = { services, impact: "Visitors of a can be served by the last resort c.", visitors_affected: false };
+  const warning = {
+    services,
+    faults: [],
+    impact: "Visitors of a can be served by the last resort c.",
+    visitors_affected: false,
+  };
   expect(impactOnClients([cluster("critical", ["a"])], [], undefined, [warning]).outage).toBe("");
 });
 
