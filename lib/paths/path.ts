@@ -12,6 +12,8 @@ const SLOWED_EVERY_MS: DurationMs = 60_000;
 const EVERY_MS: DurationMs = 180_000;
 /** A response is slow if it takes this much longer than the fastest one around the last probe. */
 const SLOW_RESPONSE_MS: DurationMs = 50;
+/** No detour adds this much. Such a response is slow work, which must not end the time that has led its clients here. */
+const WORK_MS: DurationMs = 500;
 /** The fastest response counts for one to two of these periods. */
 const PERIOD_MS: DurationMs = 45_000;
 /** A cluster that was seen behind a CDN counts as such for this long, although it may get no further request. */
@@ -66,7 +68,9 @@ export class Path {
 
   /** A coarse clock can measure 0, so a time counts as at least 1 ms. */
   responded(tookMs: DurationMs, now: Millis): void {
-    this.#fastest = { rttMs: Math.max(1, Math.round(tookMs)), observedAt: now };
+    const knownMs = this.#response(now)?.rttMs ?? Infinity;
+    const rttMs = tookMs > knownMs + WORK_MS ? knownMs : Math.max(1, Math.round(tookMs));
+    this.#fastest = { rttMs, observedAt: now };
     this.#usualResponseMs = Math.min(this.#usualResponseMs, tookMs);
   }
 
