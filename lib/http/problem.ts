@@ -88,7 +88,7 @@ function secondsUntil(time: unknown): string | undefined {
 }
 
 export function retryAfter({ code, extra }: Problem): { readonly "retry-after"?: string } {
-  const again = RETRY_AFTER[code] ?? secondsUntil(extra?.frees_at);
+  const again = RETRY_AFTER[code] ?? secondsUntil(extra?.frees_at ?? extra?.retry_at);
   return again === undefined ? {} : { "retry-after": again };
 }
 

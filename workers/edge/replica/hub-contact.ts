@@ -1,12 +1,18 @@
 /** Remembers whether hubs answer this isolate, and how often they want to be called. */
+import type { Reply } from "../../../hub-core/base/problem.ts";
 import { CROWDED_WAIT_MS } from "../../../hub-core/base/time/edge-pace.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { within } from "../../../lib/waits.ts";
 import type { Held } from "./held-catalog.ts";
 import type { Replica } from "./replica.ts";
 import type { Sources } from "./sources.ts";
 
 /** Longer than a sync that gets no answer and the pause after it, so that requests do not wait between two of them. */
 const OUTAGE_MS: DurationMs = 12_000;
+/** The waits for a flag that the edge lacks. The usual one leaves time to get past one silent hub. */
+const READ_WAITS = { usualMs: 4_000, whileSilentMs: 200 };
+/** After a read has been given up, the other flags of that visit come within this time. */
+const ONE_VISIT_MS: DurationMs = 1_000;
 
 export class HubContact {
   readonly #replica: Replica;
@@ -14,6 +20,10 @@ export class HubContact {
   #hasHeard = false;
   #unansweredAt: Millis | null = null;
   #waitMs: DurationMs = 0;
+  #answers = 0;
+  /** When a read was last given up, and when one has last waited its full time. Any answer of a hub resets both. */
+  #gaveUpAt: Millis = -Infinity;
+  #timedOutAt: Millis = -Infinity;
 
   constructor(replica: Replica, sources: Sources) {
     this.#replica = replica;
@@ -54,7 +64,39 @@ export class HubContact {
     return this.#replica.held !== null && Math.abs(now - (this.#unansweredAt ?? -Infinity)) < OUTAGE_MS;
   }
 
+  /** Whether a flag should wait for no sync, because a read has just waited in vain. */
+  hasTimedOut(now: Millis): boolean {
+    return Math.abs(now - this.#timedOutAt) < OUTAGE_MS;
+  }
+
+  /** Reads a flag at the hubs, and returns null if they do not answer. While they hang, a visit waits only once (ROUTE-110). */
+  async awaitRead<T>(read: () => Promise<Reply<T>>): Promise<Reply<T> | null> {
+    const startedAt = Date.now();
+    const isSilent = (): boolean => this.isInOutage(Date.now()) || this.hasTimedOut(Date.now());
+    if (isSilent() && Math.abs(startedAt - this.#gaveUpAt) < ONE_VISIT_MS) return null;
+    const answers = this.#answers;
+    const reading = read();
+    // An outage may be noticed during the wait.
+    for (let waitedMs = 0; waitedMs < READ_WAITS.usualMs; waitedMs += READ_WAITS.whileSilentMs) {
+      const reply = await within(READ_WAITS.whileSilentMs, reading);
+      if (reply && (reply.ok || reply.problem.code !== "hub_unreachable")) this.#noteReply();
+      else if (isSilent()) {
+        this.#gaveUpAt = Date.now();
+        return null;
+      }
+      if (reply) return reply;
+    }
+    if (answers === this.#answers) this.#gaveUpAt = this.#timedOutAt = Date.now();
+    return null;
+  }
+
+  #noteReply(): void {
+    this.#answers += 1;
+    this.#gaveUpAt = this.#timedOutAt = -Infinity;
+  }
+
   noteAnswer(waitMs: DurationMs): void {
+    this.#noteReply();
     this.#hasHeard = true;
     this.#unansweredAt = null;
     this.#waitMs = waitMs;

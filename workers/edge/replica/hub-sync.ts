@@ -2,8 +2,10 @@
  * Gives requests the isolate's replica. Each method that waits does all that its result needs, so callers may use them
  * in any order. The other members report the present state, whatever its age.
  */
+
 import type { ErrorCode } from "../../../hub-core/base/error-codes.ts";
 import { RECORDS_MISSING } from "../../../hub-core/base/missing-records.ts";
+import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
 import { SYNCS_PER_SECOND } from "../../../hub-core/base/time/edge-pace.ts";
 import { maxCatalogAgeMs } from "../../../hub-core/base/time/freshness.ts";
@@ -197,14 +199,15 @@ export class HubSync {
     const contact = this.#contact;
     const now = this.#syncer.now();
     flags.noteRead(key, now);
-    const deadline = now + (this.#replica.held ? FLAG_PATIENCE_MS : FIRST_FLAG_PATIENCE_MS);
+    const mayWait = !contact.hasTimedOut(now);
+    const deadline = !mayWait ? now : now + (this.#replica.held ? FLAG_PATIENCE_MS : FIRST_FLAG_PATIENCE_MS);
     const since = now - Math.min(this.#policy.maxAgeMs, MAX_FLAG_AGE_MS);
     const isMissing = (): boolean => !flags.need(key, since, Date.now()) && !contact.isInOutage(Date.now());
     flags.need(key, since, now);
     const waits = [this.#refresh(client, null, true), this.#lease.renew(client)];
     if (waits.some(Boolean)) await within(deadline - Date.now(), Promise.all(waits));
     // A slow read of the stored copy is the only source while hubs hang.
-    if (!this.#replica.held) await this.#syncer.join(now + EXPIRED_PATIENCE_MS);
+    if (mayWait && !this.#replica.held) await this.#syncer.join(now + EXPIRED_PATIENCE_MS);
     // A sync that began earlier lacks the key.
     for (let syncs = 0; syncs < FLAG_SYNCS && isMissing() && Date.now() < deadline; syncs++)
       await this.#syncForFlag(client, deadline);
@@ -213,6 +216,11 @@ export class HubSync {
     const { value, isUnconfirmed = false } = flags.get(key) ?? {};
     const needsHub = (isUnconfirmed || isLeftBehind) && this.wasAnswered;
     return { held: value && !contact.isAbandoned ? { ...value, needsHub } : null, verdict: this.lastVerdict(caller) };
+  }
+
+  /** See `HubContact.awaitRead`. */
+  awaitFlagRead<T>(read: () => Promise<Reply<T>>): Promise<Reply<T> | null> {
+    return this.#contact.awaitRead(read);
   }
 
   /** Joins the running sync, or else the next one that the limit on such syncs allows. */

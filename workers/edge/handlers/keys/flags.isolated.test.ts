@@ -31,3 +31,9 @@ test("if hubs send no flags and those of this region fail, another region gets a
   const urls = vi.mocked(fetch).mock.calls.map(([url]) => url);
   expect(urls).toContain("https://eu-west.example/hubs/regional-eu/api/state/shop%2Fclosed?consistency=stale");
 });
+
+test("ROUTE-110: the refusal of a flag that no hub has sent asks for no early retry", async () => {
+  world.says = () => "silent";
+  const { status, headers } = await world.sendAndWait(PATH);
+  expect([status, headers.get("retry-after")]).toEqual([503, "15"]);
+});
