@@ -117,9 +117,18 @@ export class LocalRouter {
   }
 
   /** Never asks an edge. Returns null if the copy has no cluster for the query. */
-  routeFromCopy(query: RouteQuery, paths?: OwnPaths, failed?: readonly string[]): Decision | null {
+  routeFromCopy(
+    query: RouteQuery,
+    paths?: OwnPaths,
+    failed?: readonly string[],
+    passed: readonly string[] = [],
+  ): Decision | null {
     const question = readQuestion(query, paths);
-    const own = question && this.#catalog?.decide(question, steadyNow(), failed);
+    // A request may have passed more clusters than a query can exclude.
+    const exclude = [...(question?.constraints.exclude ?? []), ...passed];
+    const own =
+      question &&
+      this.#catalog?.decide({ ...question, constraints: { ...question.constraints, exclude } }, steadyNow(), failed);
     return !own || own instanceof ProblemError ? null : own;
   }
 

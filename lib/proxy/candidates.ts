@@ -7,13 +7,13 @@ import { LAST_TIER } from "../../hub-core/base/input/ranking-metadata.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, Millis } from "../../hub-core/base/types.ts";
 import { endpointDraw, type RouteTarget, rankIn } from "../../hub-core/catalog/routing/index.ts";
-import { keyOf } from "./outliers.ts";
+import { isSameEndpoint, keyOf } from "./outliers.ts";
 import type { ServiceStats } from "./service-stats.ts";
 import type { Spillable } from "./spilling/queues.ts";
 
 export interface Target
   extends Pick<RouteTarget, "cluster_id" | "hub_id">,
-    Partial<Pick<RouteTarget, "score" | "expected_latency_ms">> {
+    Partial<Pick<RouteTarget, "region" | "score" | "expected_latency_ms">> {
   readonly url: string;
 }
 
@@ -27,6 +27,8 @@ export interface Ranking {
   readonly keepsFirst?: boolean;
   /** An ejection that a few visitors have caused applies only to them. */
   readonly visitor?: string | undefined;
+  /** Set for a visit. Hubs compare the speed of its copies, so it never travels as a test. */
+  readonly kind?: number | undefined;
   /** Absent if the request ignores load. */
   readonly spillable?: Spillable | undefined;
 }
@@ -65,41 +67,47 @@ export function withSiblings(
   return all;
 }
 
-/** Maximum routing decisions per request, in addition to the first. */
-const MAX_DECISIONS = 4;
+/** Maximum routing decisions per request, in addition to the first. Each names at least 8 clusters. */
+const MAX_DECISIONS = 64;
+const LEAST_NAMED = 3;
 
 export class Candidates {
   readonly #ranking: Ranking;
   readonly #now: () => Millis;
   /** Whether this request may serve as the trial of an ejected cluster. */
   readonly #mayTry: boolean;
-  readonly #passed: ClusterId[] = [];
-  #order: readonly Target[];
-  #next = 0;
+  readonly #tried: Target[] = [];
+  /** The endpoints that have accepted the request and failed it. */
+  readonly #failed: Target[] = [];
+  #left: readonly Target[];
+  /** The latest decision. */
+  #named: readonly Target[];
   #decisions = MAX_DECISIONS;
 
   constructor(ranking: Ranking, now: () => Millis, mayTry: boolean) {
     this.#ranking = ranking;
     this.#now = now;
     this.#mayTry = mayTry;
-    this.#order = ranking.keepsFirst
+    this.#named = ranking.named;
+    this.#left = ranking.keepsFirst
       ? ranking.named
       : ranking.stats.outliers.order(ranking.named, mayTry, now(), ranking.visitor);
   }
 
   /** Whether a candidate remains without a new routing decision. */
   get hasNext(): boolean {
-    return this.#next < this.#order.length;
+    return this.#left.length > 0;
   }
 
   /**
-   * True if the first candidate is known to be down, so a new routing decision is cheaper than trying it. Also true if
+   * True if the first candidate is down or ejected, so a new routing decision is cheaper than trying it. Also true if
    * it is an alternative and several clusters are down, because a decision plans room for only one failure.
    */
   get beginsDown(): boolean {
     const { stats, named, keepsFirst } = this.#ranking;
-    const first = this.#order[0];
+    const first = this.#left[0];
     if (!first || keepsFirst) return false;
+    if (this.#isOut(first) && namesSeveral(named)) return true;
     const isDown = stats.outliers.isDown(keyOf(first));
     if (!isDown && first.cluster_id === named[0]?.cluster_id) return false;
     const down = stats.outliers.down(this.#mayTry, this.#now(), this.#ranking.visitor);
@@ -109,24 +117,21 @@ export class Candidates {
 
   /** Puts another endpoint first if the request would queue at the best one, and then returns the best one. */
   spill(isTimed: boolean): Target | undefined {
-    const { stats, spillable, keepsFirst } = this.#ranking;
-    const home = this.#order[0] as Target;
-    if (!spillable || keepsFirst || this.#order.length < 2) return undefined;
-    const asker = { sticky: spillable.sticky, isTimed };
+    const { stats, spillable, keepsFirst, kind } = this.#ranking;
+    const home = this.#left[0] as Target;
+    if (!spillable || keepsFirst || this.#left.length < 2) return undefined;
+    const { sticky } = spillable;
+    const asker = { sticky, isTimed, mayTest: this.#mayTry && !sticky && kind === undefined };
     const host = stats.queues?.hostFor(home, () => this.#hosts(home), asker, this.#now());
-    if (host) this.#order = [host, ...this.#order.filter((other) => other !== host)];
+    if (host) this.#left = [host, ...this.#left.filter((other) => other !== host)];
     return host && home;
   }
 
   /** Backups take spilled requests only from a home without peers, and last resorts only from each other. */
   #hosts(home: Target): Target[] {
-    const { stats, spillable } = this.#ranking;
-    const rankOf = ({ score = Infinity }: Target): number => rankIn(score);
-    const usable = this.#order.filter(
-      (other) =>
-        other !== home &&
-        !stats.outliers.isOut(keyOf(other), this.#mayTry, this.#now(), this.#ranking.visitor) &&
-        spillable?.mayHost?.(other) !== false,
+    const { spillable } = this.#ranking;
+    const usable = this.#left.filter(
+      (other) => other !== home && !this.#isOut(other) && spillable?.mayHost?.(other) !== false,
     );
     const last = Math.max(rankIn(home.score ?? 0), Math.min(LAST_TIER, ...usable.map(rankOf)));
     return usable.filter((other) => rankOf(other) <= last);
@@ -134,34 +139,87 @@ export class Candidates {
 
   /** The next endpoint is not of the cluster `avoided`, if there is such a one. */
   next(avoided?: ClusterId): Target {
-    if (avoided !== undefined) {
-      const rest = this.#order
-        .slice(this.#next)
-        .sort((a, b) => Number(a.cluster_id === avoided) - Number(b.cluster_id === avoided));
-      this.#order = [...this.#order.slice(0, this.#next), ...rest];
-    }
-    const target = this.#order[this.#next] as Target;
-    this.#next += 1;
+    const isAvoided = ({ cluster_id }: Target): number => Number(cluster_id === avoided);
+    const at = this.#tried.length === 0 ? 0 : this.#bestAt(isAvoided);
+    const target = this.#left[at] as Target;
+    this.#left = this.#left.toSpliced(at, 1);
+    this.#tried.push(target);
     return target;
   }
 
-  /** Returns whether another candidate is available, making a new routing decision if necessary. */
+  /** Returns whether another candidate is available, making new routing decisions if necessary. */
   async more(): Promise<boolean> {
-    if (this.hasNext) return true;
-    this.#passed.push(...this.#order.map(({ cluster_id }) => cluster_id));
-    return this.decideAgain();
+    const last = this.#tried.at(-1) as Target;
+    if (!this.#ranking.stats.outliers.isRefusing(keyOf(last))) this.#failed.push(last);
+    // A region may have more clusters than a decision names.
+    const mayFindBetter = (): boolean =>
+      namesSeveral(this.#named) && this.#left.every((each) => this.#isOut(each) || this.#sharesFault(each));
+    while ((!this.hasNext || mayFindBetter()) && (await this.#decide(this.#known())));
+    return this.hasNext;
   }
 
-  /** Replaces the candidates with those of a new decision. Keeps them and returns false if it finds none. */
-  async decideAgain(): Promise<boolean> {
+  /** Gets past the ejected clusters. They remain as the last candidates. */
+  async decideAgain(): Promise<void> {
+    const isOpen = (each: Target): boolean => !this.#isOut(each);
+    const open = this.#left.filter(isOpen);
+    const out = this.#known().filter((id) => !open.some(({ cluster_id }) => cluster_id === id));
+    let hasFound = await this.#decide(out);
+    while (hasFound && namesSeveral(this.#named) && !this.#left.some(isOpen))
+      hasFound = await this.#decide(this.#known());
+  }
+
+  /** Replaces all candidates but those of `passed` with the endpoints of a new decision. Returns false if it finds none. */
+  async #decide(passed: readonly ClusterId[]): Promise<boolean> {
     if (this.#decisions === 0) return false;
-    const { outliers } = this.#ranking.stats;
-    const excluded = new Set([...this.#passed, ...outliers.down(this.#mayTry, this.#now(), this.#ranking.visitor)]);
-    const found = await this.#ranking.others([...excluded]);
+    const { stats, visitor } = this.#ranking;
+    const { outliers } = stats;
+    const excluded = new Set([...passed, ...outliers.down(this.#mayTry, this.#now(), visitor)]);
+    this.#named = await this.#ranking.others([...excluded]);
+    const found = this.#named.filter((each) => !this.#tried.some((tried) => isSameEndpoint(tried, each)));
     this.#decisions = found.length === 0 ? 0 : this.#decisions - 1;
     if (found.length === 0) return false;
-    this.#order = outliers.order(found, this.#mayTry, this.#now(), this.#ranking.visitor);
-    this.#next = 0;
+    const kept = this.#left.filter(({ cluster_id }) => excluded.has(cluster_id));
+    // A cluster that fails its checks is no better than an ejected one that still answers.
+    const isSpare =
+      found.every((each) => rankOf(each) > LAST_TIER) && kept.some((each) => !outliers.isDown(keyOf(each)));
+    const ordered = (targets: readonly Target[]) => outliers.order(targets, this.#mayTry, this.#now(), visitor);
+    this.#left = isSpare ? [...kept, ...ordered(found)] : ordered([...kept, ...found]);
     return true;
   }
+
+  #known(): ClusterId[] {
+    return [...new Set([...this.#tried, ...this.#left].map(({ cluster_id }) => cluster_id))];
+  }
+
+  /** A retry passes over the endpoints that may share the fault, but not for an ejected one or one of a later rank. */
+  #bestAt(isAvoided: (target: Target) => number): number {
+    const rest = this.#left.toSorted((a, b) => isAvoided(a) - isAvoided(b));
+    const first = rest[0] as Target;
+    const isBetter = (each: Target): boolean =>
+      !isAvoided(each) && !this.#sharesFault(each) && !this.#isOut(each) && rankOf(each) <= rankOf(first);
+    return this.#left.indexOf((this.#sharesFault(first) && rest.find(isBetter)) || first);
+  }
+
+  /** One failure casts doubt on its cluster, and two on their region. */
+  #sharesFault(target: Target): boolean {
+    const near = this.#failed.filter((each) => regionOf(each) === regionOf(target));
+    return near.length > 1 || near.some(({ cluster_id }) => cluster_id === target.cluster_id);
+  }
+
+  #isOut(target: Target): boolean {
+    return this.#ranking.stats.outliers.isOut(keyOf(target), this.#mayTry, this.#now(), this.#ranking.visitor);
+  }
+}
+
+function rankOf({ score = Infinity }: Target): number {
+  return rankIn(score);
+}
+
+function regionOf({ region, hub_id }: Target): string {
+  return region ?? hub_id;
+}
+
+/** A decision that names fewer clusters has left out none. */
+function namesSeveral(targets: readonly Target[]): boolean {
+  return new Set(targets.map(({ cluster_id }) => cluster_id)).size >= LEAST_NAMED;
 }

@@ -331,11 +331,11 @@ test("unreachable clusters do not count as attempts, and a new decision replaces
   }
 });
 
-test("a request fails quickly if no cluster is reachable", async () => {
-  const dead = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`c${i}`, "refuses"] as const));
+test("a request makes a bounded number of decisions if no cluster is reachable", async () => {
+  const dead = Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`c${i}`, "refuses"] as const));
   const { ask, decisions } = world(dead);
-  expect(await ask()).toMatchObject({ answered: false, attempts: 15 });
-  expect(decisions).toHaveLength(4);
+  expect(await ask()).toMatchObject({ answered: false, attempts: 195 });
+  expect(decisions).toHaveLength(64);
 });
 
 test("a request that fails at its clusters stops at the attempt limit", async () => {

@@ -84,11 +84,12 @@ test("a cluster is down once nobody listens, or one connection after the other b
   expect([outliers.isDown("a"), outliers.isDown("c")]).toEqual([false, true]);
 });
 
-test("at most half are put last, and of these the one that failed longest ago comes first", () => {
+test("ejected endpoints come last in their own order, however many they are", () => {
   const outliers = new Outliers();
-  for (const [at, id] of ["a", "b", "c"].entries()) outliers.note(id, "unsent", at);
-  expect(order(outliers, 10)).toBe("adbc");
-  expect(outliers.order([{ cluster_id: "a" }], true, 10)).toEqual([{ cluster_id: "a" }]);
+  for (const [at, id] of ["c", "b", "a"].entries()) outliers.note(id, "unsent", at);
+  expect(order(outliers, 10)).toBe("dabc");
+  outliers.note("d", "unsent", 3);
+  expect(order(outliers, 10)).toBe("abcd");
 });
 
 /** Every `nth` request to a cluster errs. */

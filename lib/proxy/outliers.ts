@@ -2,13 +2,15 @@
  * Outlier detection for the endpoints of one service, modelled on Envoy's. An endpoint is ejected after a refused
  * connection, consecutive failures, or a failure rate clearly above the others'.
  *
- * An ejected endpoint is tried last, for exponentially growing periods, until a trial request succeeds. At most half of
- * the candidates are moved back, so that a general outage does not concentrate traffic on a few.
+ * An ejected endpoint is tried last, for exponentially growing periods, until a trial request succeeds. A visitor's
+ * failure counts only if the fault is evidently the endpoint's, and not that of one route.
  */
 
 import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
 import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { firstNameOf, lastNameOf } from "../../hub-core/services/traffic/kinds.ts";
+import { isWrite } from "../../hub-core/services/traffic/samples.ts";
 import type { ClusterEnding } from "./ending.ts";
 
 const EJECTION: Backoff = { firstMs: 2_000, longestMs: 60_000 };
@@ -41,7 +43,10 @@ const LEAST_POLL_MS: DurationMs = 8_000;
 const RATES = { halfLifeMs: 10_000, leastRequests: 20, leastDifference: 0.1, standardErrors: 3 };
 /** Fewer visitors may cause their failures themselves, so their ejection applies only to them. */
 const LEAST_VISITORS = 3;
-const MAX_ENDPOINTS = 128;
+/** An endpoint that has failed a route within this time is no proof that the route works elsewhere. */
+const UNRELIABLE_MS: DurationMs = 30_000;
+const MAX_ROUTES = 32;
+const MAX_ENDPOINTS = 1_024;
 
 interface EndpointStats {
   requests: number;
@@ -59,8 +64,11 @@ interface EndpointStats {
   isRefusing: boolean;
   /** The first request that its client has left since the latest response. */
   left?: { readonly at: Millis; readonly page: string | undefined };
-  servedPage?: string | undefined;
-  failedPage?: string | undefined;
+  /** When the endpoint has last served and failed each kind of request. */
+  readonly servedAt: BoundedMap<number, Millis>;
+  readonly failedAt: BoundedMap<number, Millis>;
+  /** The names that all failures since its last success have in their paths. Null is a name in which they differ. */
+  failing?: { readonly first: number | null; readonly last: number | null } | undefined;
   failedVisitor?: string | undefined;
   /** The visitors of the consecutive failures. Null once those count for all. */
   blamed: string[] | null;
@@ -95,6 +103,8 @@ function concerns({ blamed }: EndpointStats, visitor: string | undefined): boole
 /** The facts that the caller knows about a request. */
 export interface Circumstances {
   readonly page?: string | undefined;
+  /** The route, by `kindOf`. Without it, every failure counts against the endpoint. */
+  readonly kind?: number | undefined;
   /** Undefined if requests cannot be told apart by their visitors. */
   readonly visitor?: string | undefined;
   /** With false, only a refused connection ejects. */
@@ -108,17 +118,11 @@ export class Outliers {
   #agedAt: Millis = 0;
   readonly #of = new BoundedMap<string, EndpointStats>(MAX_ENDPOINTS);
 
-  /** Moves ejected endpoints to the end, sorted by the end of their ejection. */
+  /** Moves ejected endpoints to the end. They keep their order, so that a general outage moves nobody. */
   order<T extends Named>(candidates: readonly T[], mayTry: boolean, now: Millis, visitor?: string): readonly T[] {
     if (!this.#hasEjected) return candidates;
-    const out = candidates.filter((one) => this.isOut(keyOf(one), mayTry, now, visitor));
-    if (out.length === 0) return candidates;
-    const until = (one: T): Millis => this.#of.get(keyOf(one))?.until ?? 0;
-    out.sort((a, b) => until(b) - until(a));
-    const hasSibling = ({ cluster_id }: T): boolean =>
-      candidates.some((one) => one.cluster_id === cluster_id && !out.includes(one));
-    const last = out.filter((one, at) => at < Math.floor(candidates.length / 2) || hasSibling(one)).reverse();
-    return [...candidates.filter((one) => !last.includes(one)), ...last];
+    const isOut = (one: T): number => Number(this.isOut(keyOf(one), mayTry, now, visitor));
+    return candidates.toSorted((a, b) => isOut(a) - isOut(b));
   }
 
   /**
@@ -194,7 +198,7 @@ export class Outliers {
     ending: ClusterEnding,
     now: Millis,
     tookMs: DurationMs = 0,
-    { page, visitor, mayEject = true }: Circumstances = {},
+    { kind, visitor, mayEject = true }: Circumstances = {},
   ): boolean {
     const seen = this.#of.get(endpoint) ?? this.#track(endpoint);
     if (now - this.#agedAt >= RATES.halfLifeMs) this.#age(now);
@@ -207,8 +211,8 @@ export class Outliers {
     if (ending === "answered") {
       seen.consecutiveFailures = 0;
       seen.isDown = false;
-      seen.servedPage = page;
-      seen.failedPage = undefined;
+      if (kind !== undefined) seen.servedAt.renew(kind, now);
+      seen.failing = undefined;
       seen.tookMs += (tookMs - seen.tookMs) * TOOK_WEIGHT;
       // Only a trial ends an ejection. A request that was already in flight does not.
       if (seen.triedAt !== null || (seen.ejected && seen.blamed !== null && now >= seen.until))
@@ -219,18 +223,13 @@ export class Outliers {
     seen.consecutiveFailures += 1;
     if (ending === "unsent" || (ending === "broken" && seen.consecutiveFailures >= FAILURES_TO_EJECT.broken))
       seen.isDown = true;
-    // One page can fail or crash its worker while all others work.
-    const isOnePage =
-      (ending === "erred" || ending === "broken") &&
-      page === (seen.failedPage ?? page) &&
-      page !== (seen.servedPage ?? page);
-    seen.failedPage = page;
+    const isOwnFault = kind === undefined || this.#noteFailedRoute(seen, kind, now);
     seen.failedVisitor = visitor;
     if (visitor !== undefined && seen.blamed?.includes(visitor) === false) seen.blamed.push(visitor);
     const standsOut = this.#standsOut(seen);
     if (visitor === undefined || ending === "unsent" || standsOut || seen.blamed?.length === LEAST_VISITORS)
       seen.blamed = null;
-    if (ending !== "unsent" && !seen.ejected && (isOnePage || !mayEject)) return false;
+    if (ending !== "unsent" && !seen.ejected && !(isOwnFault && mayEject)) return false;
     // Concurrent requests fail together, which must count as one ejection.
     if (seen.ejected && now < seen.until) return false;
     if (!seen.ejected && seen.consecutiveFailures < FAILURES_TO_EJECT[ending] && !standsOut) return false;
@@ -247,6 +246,23 @@ export class Outliers {
     if (!seen?.ejected || !concerns(seen, visitor)) return false;
     const isBeingTried = seen.triedAt !== null && seen.triedAt >= seen.until && now - seen.triedAt < TRIAL_MS;
     return now < seen.until + (mayTry ? 0 : UNREPEATABLE_AFTER_MS) || isBeingTried;
+  }
+
+  /** Returns whether the fault is the endpoint's, because several routes fail there or the route works elsewhere. */
+  #noteFailedRoute(seen: EndpointStats, kind: number, now: Millis): boolean {
+    const { servedAt, failedAt } = seen;
+    const since = failedAt.get(kind) ?? Infinity;
+    failedAt.renew(kind, now);
+    const names = { first: firstNameOf(kind), last: lastNameOf(kind) };
+    const { first, last } = seen.failing ?? names;
+    seen.failing = { first: first === names.first ? first : null, last: last === names.last ? last : null };
+    if (seen.failing.first === null && seen.failing.last === null) return true;
+    // A service may have only one route. Its reads are worth a try elsewhere, but its writes may need their session.
+    if (servedAt.size === 1 && servedAt.has(kind) && !isWrite(kind)) return true;
+    const servesIt = (other: EndpointStats): boolean =>
+      (other.servedAt.get(kind) ?? -Infinity) >= Math.max(since, now - UNRELIABLE_MS) &&
+      now - (other.failedAt.get(kind) ?? -Infinity) > UNRELIABLE_MS;
+    return this.#of.values().some(servesIt);
   }
 
   /** Whether the endpoint fails significantly more often than the others (two-proportion z-test). */
@@ -276,6 +292,8 @@ export class Outliers {
       isDown: false,
       mayFailCheck: false,
       isRefusing: false,
+      servedAt: new BoundedMap(MAX_ROUTES),
+      failedAt: new BoundedMap(MAX_ROUTES),
       blamed: [],
       aliveAt: 0,
       ejected: false,

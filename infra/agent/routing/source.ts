@@ -68,8 +68,7 @@ export class AgentSource implements VisitSource {
 
   #without(passed: readonly ClusterId[], failed: readonly ClusterId[]): Target[] {
     const { query } = this.#asked;
-    const exclude = [query.exclude ?? "", ...passed].join();
-    const decision = this.#router.routeFromCopy({ ...query, exclude }, this.#own, failed);
+    const decision = this.#router.routeFromCopy(query, this.#own, failed, passed);
     return decision ? this.#usable(decision, passed, failed) : [];
   }
 

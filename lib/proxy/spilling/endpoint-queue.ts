@@ -17,7 +17,8 @@ const UNLIKE = 2.5;
 const LEAST_AVERAGED = 6;
 /** The average loses its weight over a pause of this length, so that a quiet proxy learns from single answers. */
 const FADES_MS: DurationMs = 3_000;
-const TELLING_REFUSALS = 4;
+/** About half of the 503s that have another cause come while many requests are open, so a few prove nothing. */
+const REFUSALS = { likely: 4, sure: 32 };
 const AFTER_REFUSAL = 0.85;
 const PLACES_AVERAGED = 200;
 const LEAST_LIMIT = 0.05;
@@ -118,14 +119,15 @@ export class EndpointQueue {
     this.#failedAt = now;
   }
 
-  /** Notes a 503. Returns true if those come when most requests are open, so that the endpoint's queue is short. */
-  refuse({ place }: Entry, now: Millis): boolean {
+  /** Notes a 503. Returns how sure it is that those come when most requests are open, so that the endpoint's queue is short. */
+  refuse({ place }: Entry, now: Millis): "sure" | "likely" | null {
     const isServing = now - this.#answeredAt < this.meanMs + ACCEPTED_WAIT_MS;
     const isCrowded = isServing && place > Math.max(2, this.#meanPlace);
-    this.#refusals = Math.max(0, Math.min(2 * TELLING_REFUSALS, this.#refusals + (isCrowded ? 1 : -2)));
-    if (this.#refusals < TELLING_REFUSALS) return false;
+    const weight = !isCrowded ? -2 : place > this.#meanPlace + 1 + Math.sqrt(this.#meanPlace) ? 3 : 1;
+    this.#refusals = Math.max(0, Math.min(REFUSALS.sure, this.#refusals + weight));
+    if (this.#refusals < REFUSALS.likely) return null;
     if (isCrowded) this.limit = Math.min(this.limit, place * AFTER_REFUSAL);
     this.#failedAt = now;
-    return true;
+    return this.#refusals === REFUSALS.sure ? "sure" : "likely";
   }
 }

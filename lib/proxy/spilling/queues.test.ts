@@ -22,6 +22,9 @@ const CALL = {
 
 interface Visit {
   page?: string;
+  method?: string;
+  /** Set for a visitor. */
+  kind?: number;
   sticky?: string | null;
   /** Time for which the request needs no worker. */
   idleMs?: number;
@@ -47,11 +50,12 @@ async function planet(workers = [4, 8, 8]) {
     };
   };
   const copies = { home: copyOf("home", 0), next: copyOf("next", 1), far: copyOf("far", 2) };
-  const visit = async ({ page = "/", sticky = null, idleMs = 0, payload = NO_BODY }: Visit) => {
+  const visit = async ({ page = "/", method = "POST", kind, sticky = null, idleMs = 0, payload = NO_BODY }: Visit) => {
     const at = Date.now();
-    const choice = { named: Object.values(copies), stats, others: async () => [], spillable: { page, sticky } };
-    const { target, answer } = await firstAnswer(CALL, payload, choice, (to) => {
+    const choice = { named: Object.values(copies), stats, kind, others: async () => [], spillable: { page, sticky } };
+    const { target, answer } = await firstAnswer({ ...CALL, method }, payload, choice, (to) => {
       if (page === "/logo.png") return Promise.resolve({ status: 200, headers: FILE });
+      if (page === "/pay") return Promise.resolve({ status: 503, headers: new Headers() });
       const { freeAt, slowdown, status, queueMs, flaky } = to as typeof copies.home;
       if (Math.min(...freeAt) - at > queueMs || random.float() < flaky)
         return Promise.resolve({ status: 503, headers: new Headers() });
@@ -87,6 +91,7 @@ async function planet(workers = [4, 8, 8]) {
 }
 
 const SPARE = [400, 400, 400];
+const read = (): Visit => ({ method: "GET" });
 
 test.each([15, 30])("SPILL-10 and SPILL-12: of %i requests a second, only the excess over 10 travels", async (rate) => {
   const { offer } = await planet();
@@ -100,8 +105,8 @@ test.each([15, 30])("SPILL-10 and SPILL-12: of %i requests a second, only the ex
 test("SPILL-12: a slow copy with spare workers loses its clients for as long as it is slow", async () => {
   const { home, offer } = await planet(SPARE);
   home.slowdown = 10;
-  await offer(4, 30);
-  expect((await offer(4, 600)).harmed).toBeLessThan(5);
+  await offer(4, 30, read);
+  expect((await offer(4, 600, (draw) => (draw < 0.5 ? read() : {}))).harmed).toBeLessThan(5);
   home.slowdown = 1;
   await offer(4, 30);
   expect(await offer(4, 30)).toMatchObject({ moved: 0 });
@@ -117,12 +122,47 @@ test.each<[string, (draw: number) => Visit]>([
   expect(await offer(4, 120, visitOf)).toMatchObject({ moved: 0 });
 });
 
-test("SPILL-14: if all copies get slow, only a few trials travel, and later none", async () => {
+test("SPILL-14 and SPILL-16: if all copies get slow, only a few reads of other callers than visitors travel, and later none", async () => {
   const { offer, home, next, far } = await planet(SPARE);
   for (const copy of [home, next, far]) copy.slowdown = 10;
-  expect((await offer(5, 120)).moved).toBeLessThan(1);
+  expect((await offer(5, 120, read)).moved).toBeLessThan(1);
   await offer(1, 600);
-  expect(await offer(5, 120)).toMatchObject({ moved: 0 });
+  expect(await offer(5, 120, read)).toMatchObject({ moved: 0 });
+});
+
+const DURATIONS: Record<string, (draw: number, sinceMs: number) => number> = {
+  "3 s": () => 3_000,
+  "1 to 10 s": (draw) => 1_000 + 9_000 * draw,
+  "1, 2, 4 and then 8 s": (_, sinceMs) => 1_000 * 2 ** Math.min(3, Math.floor(sinceMs / 15_000)),
+};
+
+test.each<[string, Visit]>([
+  ["writes", {}],
+  ["sticky reads", { method: "GET", sticky: "ada" }],
+  ["visitors' reads", { method: "GET", kind: 1 }],
+  ["reads of another route", { method: "GET", page: "/report" }],
+])("SPILL-15: %s stay when they turn to slow work", async (_, visit) => {
+  for (const [name, durationOf] of Object.entries(DURATIONS))
+    for (const rate of [2, 30]) {
+      const { offer } = await planet(SPARE);
+      await offer(rate, 5, () => ({ ...visit, page: "/" }));
+      const since = Date.now();
+      const { moved } = await offer(rate, 60, (draw) => ({ ...visit, idleMs: durationOf(draw, Date.now() - since) }));
+      expect(moved, `${name}, ${rate} a second`).toBe(0);
+    }
+});
+
+test("SPILL-15: a queue of slow work spills", async () => {
+  const { offer } = await planet([4, 400, 400]);
+  await offer(4, 20, () => ({ idleMs: 2_000 }));
+  expect((await offer(20, 60, () => ({ idleMs: 2_000 }))).moved).toBeGreaterThan(40);
+});
+
+test("SPILL-10: a route that is refused everywhere moves nobody", async () => {
+  const { offer } = await planet(SPARE);
+  expect(await offer(20, 120, (draw) => ({ page: draw < 0.1 ? "/pay" : "/", kind: Number(draw < 0.1) }))).toMatchObject(
+    { moved: 0 },
+  );
 });
 
 test("SPILL-13: the nearest host with room gets most of the excess", async () => {

@@ -5,6 +5,7 @@ import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { Target } from "../candidates.ts";
 import { keyOf } from "../outliers.ts";
 import { AIMED_WAIT_MS, EndpointQueue, type Entry } from "./endpoint-queue.ts";
+import { Growth } from "./growth.ts";
 import { EPISODE_MS, Relief } from "./relief.ts";
 import { LATE_MS, USUAL_OVER_MS, UsualTime } from "./usual-time.ts";
 
@@ -24,6 +25,10 @@ const WIDE = 32;
 const TOGETHER_MS: DurationMs = 1_000;
 const MAX_CLIENTS = 512;
 const MAX_ENDPOINTS = 128;
+const MAX_ROUTES = 64;
+
+/** A visit's kind (`kindOf`), or else the request's path. */
+type RouteName = number | string;
 
 /** The facts about a request that may be spilled. */
 export interface Spillable {
@@ -34,6 +39,8 @@ export interface Spillable {
 
 interface Asker extends Pick<Spillable, "sticky"> {
   readonly isTimed: boolean;
+  /** Whether the request may travel to find out if other endpoints are faster. */
+  readonly mayTest: boolean;
 }
 
 /** `unanswered` has taken at least its time. The time of `untimed` depends on the client or on a cache. */
@@ -42,17 +49,27 @@ export type Result = "answered" | "file" | "unanswered" | "untimed" | "refused" 
 interface Ticket {
   readonly endpoint: Endpoint;
   readonly entry: Entry;
-  readonly page: string;
+  readonly route: RouteName;
   readonly networkMs: DurationMs;
   readonly isGuest: boolean;
 }
 
 interface Endpoint {
   readonly queue: EndpointQueue;
-  /** The latest answers, if they were all late. */
-  run: { readonly since: Millis; length: number; page: string } | null;
-  /** Only a congested endpoint's own clients obey its limit. `passed` counts those spilled since its last request. */
-  congestion: { readonly since: Millis; fullAt: Millis; passed: number } | null;
+  readonly growth: Growth;
+  /** The latest answers, if they were all late. `slowed` counts those of routes that used to be prompt. */
+  run: { readonly since: Millis; length: number; slowed: number } | null;
+  /** Only a congested endpoint's own clients obey its limit. */
+  congestion: Congestion | null;
+}
+
+interface Congestion {
+  readonly since: Millis;
+  fullAt: Millis;
+  /** The requests that were spilled since the endpoint's last one. */
+  passed: number;
+  /** False if the endpoint has only become slow, as all others may have. */
+  isQueue: boolean;
 }
 
 export class Queues {
@@ -61,7 +78,8 @@ export class Queues {
   readonly #placed = new BoundedMap<number, { readonly endpoint: string; readonly at: Millis }>(MAX_CLIENTS);
   readonly #usual = new UsualTime();
   readonly #relief = new Relief();
-  #promptPage = "";
+  /** The latest routes that were served, and whether one of their answers was prompt. */
+  readonly #routes = new BoundedMap<RouteName, { isPrompt: boolean; servedAt: Millis }>(MAX_ROUTES);
   #pageAt: Millis = -Infinity;
 
   /** Returns how many clusters a route should name, if `usual` suffice for a failover. */
@@ -81,17 +99,20 @@ export class Queues {
     return host;
   }
 
-  #place(home: Endpoint, hosts: () => readonly Target[], { sticky, isTimed }: Asker, now: Millis): Target | undefined {
+  #place(home: Endpoint, hosts: () => readonly Target[], asker: Asker, now: Millis): Target | undefined {
+    const { sticky, isTimed, mayTest } = asker;
     const { queue, congestion } = home;
     const relief = this.#relief;
     // Sticky clients accept a longer queue, which forms only when spilling all others is not enough.
     if (!congestion || queue.fullness <= 1 + (sticky ? LATE_MS / (this.#usual.ms + AIMED_WAIT_MS) : 0)) return;
+    const hasHelped = now - relief.helpedAt <= CALM_MS;
+    if (!congestion.isQueue && !mayTest && !hasHelped) return;
     congestion.fullAt = now;
     relief.noteFull(queue.meanMs, this.#usual.tellingRun, now);
     const idleMs = now - queue.sentAt;
     const isRetry = idleMs > RETRY.afterMs || (congestion.passed >= RETRY.requests && idleMs > 2 * queue.meanMs);
     // An untimed request can test neither its home nor a host.
-    if (relief.credit < 1 || (isTimed ? isRetry : now - relief.helpedAt > CALM_MS)) return;
+    if (relief.credit < 1 || (isTimed ? isRetry : !hasHelped)) return;
     const host = this.#roomiest(hosts(), queue, sticky ? 1 : FOR_GUESTS, now);
     if (!host) return;
     congestion.passed += 1;
@@ -112,16 +133,19 @@ export class Queues {
     return best;
   }
 
-  sent(target: Target, page: string, isGuest: boolean, now: Millis): Ticket {
+  sent(target: Target, name: RouteName, isGuest: boolean, now: Millis): Ticket {
     const endpoint = this.#endpointOf(keyOf(target));
     if (endpoint.congestion) endpoint.congestion.passed = 0;
-    return { endpoint, entry: endpoint.queue.enter(now), page, networkMs: target.expected_latency_ms ?? 0, isGuest };
+    // Segments with a digit are taken for ids.
+    const route = typeof name === "string" ? name.replace(/[^/]+/g, (part) => (/\d/.test(part) ? "" : part)) : name;
+    return { endpoint, entry: endpoint.queue.enter(now), route, networkMs: target.expected_latency_ms ?? 0, isGuest };
   }
 
   /** Returns true if the endpoint has refused the request only because its queue is full. */
   ended(ticket: Ticket, result: Result, now: Millis): boolean {
-    const { endpoint, entry, networkMs, isGuest } = ticket;
+    const { endpoint, entry, route, networkMs, isGuest } = ticket;
     const lateMs = networkMs + this.#usual.lateMs;
+    if (result === "answered" || result === "file") this.#noteServed(route, now - entry.at <= lateMs, now);
     if (result === "answered") this.#pageAt = now;
     // A web server sends files at once, while the application behind it may have a queue.
     const isTimed = result === "answered" || (result === "file" && now - this.#pageAt > CALM_MS);
@@ -130,11 +154,18 @@ export class Queues {
       return false;
     }
     endpoint.queue.drop(entry);
-    const isFull = result === "refused" && endpoint.queue.refuse(entry, now);
-    if (isFull) endpoint.congestion ??= { since: now, fullAt: now, passed: 0 };
-    else if (isGuest && (result === "failed" || result === "refused")) endpoint.queue.fail(now);
+    // A route that is never served may be refused everywhere, however few requests are open.
+    const isServed = now - (this.#routes.get(route)?.servedAt ?? -Infinity) < CALM_MS;
+    const full = result === "refused" && isServed ? endpoint.queue.refuse(entry, now) : null;
+    // Late answers confirm that the 503s come from a full queue.
+    if (full === "sure" || (full && endpoint.run)) congest(endpoint, true, now);
+    if (!full && isGuest && (result === "failed" || result === "refused")) endpoint.queue.fail(now);
     if (isGuest) this.#relief.credit += 1;
-    return isFull;
+    return full !== null;
+  }
+
+  #noteServed(route: RouteName, isPrompt: boolean, now: Millis): void {
+    this.#routes.renew(route, { isPrompt: isPrompt || this.#routes.get(route)?.isPrompt === true, servedAt: now });
   }
 
   #time(ticket: Ticket, lateMs: DurationMs, now: Millis): void {
@@ -151,9 +182,11 @@ export class Queues {
     if (!queue.answer(entry, dueMs, now)) return;
 
     const isSlow = queue.meanMs > networkMs + usual.slowMs;
-    if (this.#isTelling(ticket, tookMs > lateMs, now) && isSlow && !congestion) {
-      endpoint.congestion = { since: now, fullAt: now, passed: 0 };
-      queue.shrink(entry, dueMs, 1);
+    endpoint.growth.note(tookMs, entry.place, now);
+    const sign = this.#signOf(ticket, tookMs > lateMs, now);
+    if (sign && isSlow) {
+      congest(endpoint, sign === "queue", now);
+      if (!congestion) queue.shrink(entry, dueMs, 1);
     } else if (congestion && !endpoint.run && now - congestion.fullAt > CALM_MS) endpoint.congestion = null;
 
     if (isGuest) {
@@ -166,26 +199,29 @@ export class Queues {
     if (isUsual && now - relief.helpedAt > EPISODE_MS) usual.add(tookMs, now);
   }
 
-  /** Adds an answer to the endpoint's run of late ones, and returns whether that run shows a congestion. */
-  #isTelling({ endpoint, page }: Ticket, isLate: boolean, now: Millis): boolean {
-    const { run } = endpoint;
-    if (!isLate) this.#promptPage = page;
-    if (!isLate || !run) {
-      endpoint.run = isLate ? { since: now, length: 1, page } : null;
-      return false;
-    }
-    // One page may always be slow.
-    if (page !== run.page || page === this.#promptPage) run.length += 1;
-    run.page = page;
+  /** Adds an answer to the endpoint's run of late ones, and returns what that run shows. */
+  #signOf({ endpoint, route }: Ticket, isLate: boolean, now: Millis): "queue" | "slowdown" | null {
+    endpoint.run = isLate ? (endpoint.run ?? { since: now, length: 0, slowed: 0 }) : null;
+    const { run, growth } = endpoint;
+    if (!run) return null;
+    run.length += 1;
+    if (this.#routes.get(route)?.isPrompt) run.slowed += 1;
     const { tellingRun, ms } = this.#usual;
-    return run.length >= tellingRun && now - run.since >= Math.max(LEAST_RUN_MS, LEAST_RUN_PART * ms);
+    if (run.length < tellingRun || now - run.since < Math.max(LEAST_RUN_MS, LEAST_RUN_PART * ms)) return null;
+    if (growth.showsQueue) return "queue";
+    return run.slowed >= tellingRun ? "slowdown" : null;
   }
 
   #endpointOf(key: string): Endpoint {
     const known = this.#endpoints.get(key);
     if (known) return known;
-    const fresh = { queue: new EndpointQueue(), run: null, congestion: null };
+    const fresh = { queue: new EndpointQueue(), growth: new Growth(), run: null, congestion: null };
     this.#endpoints.set(key, fresh);
     return fresh;
   }
+}
+
+function congest(endpoint: Endpoint, isQueue: boolean, now: Millis): void {
+  endpoint.congestion ??= { since: now, fullAt: now, passed: 0, isQueue };
+  endpoint.congestion.isQueue ||= isQueue;
 }
