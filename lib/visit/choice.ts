@@ -15,7 +15,7 @@ import type { Answer } from "../proxy/transport.ts";
 import { stickyKeyOf, type VisitorSession } from "./affinity.ts";
 import { type Cautioned, isDoubted, shareOf, trialsOf } from "./endpoints.ts";
 import type { VisitContext } from "./proxied-visit.ts";
-import type { Trial } from "./sampling.ts";
+import { hashOfVisitor, type Trial } from "./sampling.ts";
 import { SlowRead } from "./slow-read.ts";
 import { type HealthSource, healthOf } from "./source.ts";
 import { kindOf } from "./visit.ts";
@@ -23,6 +23,8 @@ import { kindOf } from "./visit.ts";
 const MAX_PEERS_TRIED = 32;
 /** Up to this share, only anonymous reads make trials, because the endpoint may lack a visitor's session. */
 const WITHOUT_SIGNED_IN = 0.5;
+/** While retries are futile, this share of them finds out whether they still are. */
+const FUTILE_RETRIES = 0.04;
 
 /** A service that is really down must neither delay every visitor nor use up the early calls of other services. */
 const WAIT_AGAIN_MS: DurationMs = 30_000;
@@ -104,7 +106,7 @@ export class VisitChoice implements Choice {
 
     this.page = rules.tellsPagesApart ? visit.path : undefined;
     this.kind = rules.tellsPagesApart ? kindOf(visit) : undefined;
-    this.visitor = rules.tellsPagesApart ? stickyKeyOf(visit) : undefined;
+    this.visitor = rules.tellsPagesApart ? this.#visitor : undefined;
     this.mayEject = service.mayEject;
     this.hasAffinity = session !== null;
     this.isLastResort = first.length === 0;
@@ -117,6 +119,14 @@ export class VisitChoice implements Choice {
     const others = this.#orLastResorts(this.#ordered(await source.rankOthers(than, this.#active), than));
     if (others.length > 0 || this.#hasAnswer || !rules.awaitsCatalog) return others;
     return this.#orLastResorts(await this.#fromNewerCatalog(than));
+  }
+
+  mayRetry(): boolean {
+    const { rules, visit } = this.#context;
+    // The visitor would not have failed without the trial.
+    if (!rules.takesCautions || (this.beginsWithTrial && this.#tried.length <= 1)) return true;
+    const { endpoints, sampler } = this.#health;
+    return !endpoints.isRetryFutile(kindOf(visit)) || sampler.admits("retry", FUTILE_RETRIES);
   }
 
   holdsSession(target: Target): boolean {
@@ -163,11 +173,12 @@ export class VisitChoice implements Choice {
     const own = this.#kept ?? best;
     const caution = own && this.#cautionOf(own);
     if (!caution) return NO_TRIAL;
-    const hasSession = this.#kept !== null;
+    const hasSession = this.#kept !== null || this.#staysWith(caution);
     const isFailing = caution.state === "failing";
 
     // Only a visitor can show that a peer does better. The cookie stays as it is.
-    const triesPeer = caution.failsAll && !this.#active && (hasSession || isFailing);
+    const isLost = caution.failsAll && (this.#isRepeatable || !caution.clients);
+    const triesPeer = isLost && !this.#active && (hasSession || isFailing);
     const peer = triesPeer ? this.#peerFor(caution, best) : undefined;
     if (peer) return { peer, trial: "peer", beginsWithTrial: false };
 
@@ -200,6 +211,18 @@ export class VisitChoice implements Choice {
     return this.#context.rules.takesCautions ? this.#health.endpoints.cautionOf(target, Date.now()) : undefined;
   }
 
+  get #visitor(): string {
+    return this.#health.stickyKey ?? stickyKeyOf(this.#context.visit);
+  }
+
+  /** Whether the request may belong to a session that a mere suspicion must not end (PASSIVE-16). */
+  #staysWith({ clients }: Cautioned): boolean {
+    if (!clients) return false;
+    // With affinity, a visitor who lacks our cookie is new in spite of other cookies.
+    const mayHaveSession = this.#session === null && Boolean(this.#context.visit.headers.get("cookie"));
+    return !this.#isRepeatable || mayHaveSession || clients.includes(hashOfVisitor(this.#visitor));
+  }
+
   #isEjected(target: Target): boolean {
     return this.#cautionOf(target)?.state === "ejected";
   }
@@ -223,18 +246,42 @@ export class VisitChoice implements Choice {
     const isFine = (target: Target): boolean => this.#isInShare(target, isWanted);
     // The router names only one side of a split. Visitors leave it for a fault, but not for load.
     const mayStay = found.some((each) => isFine(each) || !isDoubted(this.#cautionOf(each)));
-    const more = mayStay ? [] : health.rankAtOnce([...than, ...found.map(({ cluster_id }) => cluster_id)]);
+    const more = mayStay ? [] : this.#beyond(found, than);
     const all = [...found, ...more];
     const open = [...all.filter(isFine), ...all.filter((each) => !isFine(each) && !this.#isEjected(each))];
     const passed = all.slice(0, Math.max(1, all.findIndex(isFine))).filter((each) => !isFine(each));
     if (isWanted && passed[0] && health.endpoints.isTelling(kindOf(this.#context.visit)))
       health.sampler.notePassed(passed[0], Date.now());
-    const trial =
-      isWanted &&
-      (passed.find((each) => this.#tries(each)) ?? unranked.find((each) => this.#isOpen(each) && this.#tries(each)));
+    // Only the router applies the visit's filter.
+    const left = health.restriction ? [] : unranked;
+    const trial = isWanted && this.#trialAmong(passed, left);
     const lead = trial || (passed[0] && this.#cautionOf(passed[0])?.spreads && this.#spread(all.slice(1)));
     if (lead) return ledBy(lead, open);
     return open.length > 0 || this.#hasAnswer ? open : found;
+  }
+
+  /** The best endpoints that are not doubted, however many doubted ones the router prefers. These may be last resorts. */
+  #beyond(doubted: readonly Target[], than: readonly ClusterId[]): Target[] {
+    const health = this.#health;
+    const { endpoints } = health;
+    const passed = [...than, ...doubted.map(({ cluster_id }) => cluster_id), ...endpoints.doubtedClusters(Date.now())];
+    const others = health.rankAtOnce([...new Set(passed)]);
+    if (others.length > 0 || !doubted[0] || !this.#context.rules.triesLastResorts) return others;
+    // A last resort is often dead, so it gets only requests that another endpoint can repeat, or that would fail anyway.
+    const mayRisk = this.#isRepeatable || this.#cautionOf(doubted[0])?.failsAll;
+    return health
+      .lastResorts([...new Set(passed)])
+      .filter((each) => endpoints.servesAsLastResort(each) || (mayRisk && !this.#cautionOf(each)));
+  }
+
+  /** Each endpoint or domain gets one chance. */
+  #trialAmong(passed: readonly Target[], unranked: readonly Target[]): Target | undefined {
+    const subjects = new Set<string | undefined>();
+    const isFirst = (each: Target): boolean => subjects.size < subjects.add(this.#cautionOf(each)?.subject).size;
+    return (
+      passed.find((each) => isFirst(each) && this.#tries(each)) ??
+      unranked.find((each) => isFirst(each) && this.#isOpen(each) && this.#tries(each))
+    );
   }
 
   /** Whether only its ejection keeps the router from naming the endpoint. */
@@ -258,13 +305,13 @@ export class VisitChoice implements Choice {
 
   #isInShare(target: Target, mayTry: boolean): boolean {
     const caution = this.#cautionOf(target);
-    if (!caution) return true;
+    if (!caution || this.#staysWith(caution)) return true;
     if (isDoubted(caution) && !mayTry) return false;
     const share = shareOf(caution, kindOf(this.#context.visit));
     // Trials must not always hit the same visitors.
-    const draw = isDoubted(caution) ? null : this.#steadyDraw(caution.url);
+    const draw = isDoubted(caution) ? null : this.#steadyDraw(caution.subject);
     if (draw !== null) return draw < share;
-    const key = keyOf(target);
+    const key = caution.subject;
     this.#admitted ??= new Map();
     if (!this.#admitted.has(key)) this.#admitted.set(key, this.#health.sampler.admits(key, share));
     return this.#admitted.get(key) === true;
@@ -281,7 +328,7 @@ export class VisitChoice implements Choice {
     const caution = this.#cautionOf(target);
     if (!caution || !this.#isRepeatable || endpoints.isSlowByNature(kindOf(visit))) return false;
     const share = Math.max(0, trialsOf(caution) - (this.#call.isAnsweredOnce ? WITHOUT_SIGNED_IN : 0));
-    return sampler.admits(`trial ${keyOf(target)}`, share) && sampler.takesTrial(target, Date.now());
+    return sampler.admits(`trial ${caution.subject}`, share) && sampler.takesTrial(caution.subject, Date.now());
   }
 
   /** A visitor who may have a session gets the same number between 0 and 1 with each request. Others get null. */
@@ -301,11 +348,13 @@ export class VisitChoice implements Choice {
     const { cluster_id } = target;
     if (this.#active) return cluster_id === this.#active;
     const health = this.#health;
-    const hasBetter = others.length > 0;
     const isSick = this.#isEjected(target) && others.some((other) => !this.#isEjected(other));
     // Nobody has judged a version that a split merely leaves out, so its sessions may end by themselves.
     const isWithheld = (health.withheldBy(cluster_id) ?? "unlisted") !== "unlisted";
     const standing = isSick || isWithheld ? "stopped" : health.standing(cluster_id);
+    const isBetter = (other: Target): boolean =>
+      !isDoubted(this.#cautionOf(other)) && health.standing(other.cluster_id) === "usable";
+    const hasBetter = standing === "failing" && others.some(isBetter);
     return decide(DECISIONS.keep, { standing, hasBetter, isCutOff: health.isCutOff });
   }
 
@@ -316,13 +365,14 @@ export class VisitChoice implements Choice {
     const isDue = (target: Target): boolean => health.sampler.hasTurn(target, now);
     const isLost = own.kinds.includes(kindOf(this.#context.visit)) && Math.abs(now - own.changedAt) <= SUSPICION_MS;
     if (!isLost || isDue(own)) return undefined;
-    if (own.state === "suspect" && preferred && !this.#cautionOf(preferred)) return preferred;
+    const next = own.clients ? this.#beyond([own], [])[0] : preferred;
+    if (own.state === "suspect" && next && !this.#cautionOf(next)) return next;
     // No peer is known to work, and any of them may be repaired first. The router names only a few at a time.
     for (const passed: ClusterId[] = []; passed.length < MAX_PEERS_TRIED;) {
-      const next = health.rankAtOnce(passed);
-      const due = next.find((each) => !isSameEndpoint(each, own) && isDue(each));
-      if (due || next.length === 0) return due;
-      passed.push(...next.map(({ cluster_id }) => cluster_id));
+      const ranked = health.rankAtOnce(passed);
+      const due = ranked.find((each) => this.#cautionOf(each)?.subject !== own.subject && isDue(each));
+      if (due || ranked.length === 0) return due;
+      passed.push(...ranked.map(({ cluster_id }) => cluster_id));
     }
     return undefined;
   }

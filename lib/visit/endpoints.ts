@@ -5,14 +5,32 @@ import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
 import { isTunnel } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
-import { type Caution, type Findings, SUSPICION_MS } from "../../hub-core/services/traffic/findings.ts";
+import {
+  areasOf,
+  concerns,
+  contains,
+  hashOfEndpoint,
+  isDomain,
+  keyOfEndpoint,
+} from "../../hub-core/services/traffic/failure-domains.ts";
+import {
+  type Caution,
+  type Findings,
+  SUSPICION_MS,
+  type UsualTimes,
+} from "../../hub-core/services/traffic/findings.ts";
+import { firstNameOf } from "../../hub-core/services/traffic/kinds.ts";
 import { type EndpointName, isWrite } from "../../hub-core/services/traffic/samples.ts";
 import { type Target, type Weighted, withSiblings } from "../proxy/candidates.ts";
 import { endpointOf, mayFetch, type Reach } from "../proxy/endpoint.ts";
-import { isSameEndpoint } from "../proxy/outliers.ts";
+import { keyOf } from "../proxy/outliers.ts";
 
-export type Cautioned = Target & Caution;
+/** The endpoints of a failure domain share one `subject`, and with it their share and their trials. */
+export type Cautioned = Target & Caution & { readonly subject: string };
 type ServiceName = Pick<EndpointName, "namespace" | "service">;
+
+/** Of several cautions on an endpoint, the first of these counts. */
+const STATES: readonly Caution["state"][] = ["ejected", "suspect", "failing", "returning"];
 
 export class Endpoints {
   readonly cautioned: Cautioned[] = [];
@@ -23,35 +41,47 @@ export class Endpoints {
   /** False if no hub would say that the service is overloaded. */
   readonly isJudged: boolean;
   readonly areAllSlow: boolean;
-  readonly #slowKinds: readonly number[];
+  readonly #usual: UsualTimes | undefined;
+  /** By `keyOf`. */
+  readonly #cautions = new Map<string, Cautioned>();
+  /** The cautions of each cluster that has one for each of its usable endpoints. */
+  readonly #ofWholeClusters: Cautioned[][] = [];
   /** True if no endpoint has a public address or name. */
   readonly arePrivate: boolean;
   /** The usable endpoints of the clusters that have several. */
   readonly #siblings = new Map<ClusterId, Weighted[]>();
 
   constructor(name: ServiceName, clusters: readonly ClusterView[], findings: Findings, reach: Reach) {
-    const isOwn = ({ namespace, service }: ServiceName): boolean =>
-      namespace === name.namespace && service === name.service;
-    const cautions = findings.cautions?.filter(isOwn) ?? [];
-    const usual = findings.usual_times?.find(isOwn);
+    const cautions = (findings.cautions ?? [])
+      .filter((each) => concerns(each, name))
+      .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state) || Number(isDomain(b)) - Number(isDomain(a)));
+    const usual = findings.usual_times?.find((each) => concerns(each, name));
+    this.#usual = usual;
     this.usualMs = usual?.ms ?? 0;
     this.isJudged = findings.usual_times !== undefined;
     this.areAllSlow = usual?.areAllSlow ?? false;
-    this.#slowKinds = usual?.slowKinds ?? [];
     const isPublic = ({ url }: Weighted): boolean => !isTunnel(url) && (!URL.canParse(url) || endpointOf(url).isPublic);
     this.arePrivate = !clusters.some(({ record }) => record.endpoints.some(isPublic));
     for (const { owner, record } of clusters) {
       const { clusterId, endpoints } = record;
       const usable = usableEndpoints(record).filter(({ url }) => mayFetch(url, reach));
       if (usable.length > 1) this.#siblings.set(clusterId, usable);
-      for (const caution of cautions.filter(({ cluster }) => cluster === clusterId)) {
-        const url = endpoints.find((each) => hash32(each.url) === caution.endpoint)?.url ?? null;
-        if (!mayFetch(url, reach)) continue;
-        const cautioned = { ...caution, cluster_id: clusterId, hub_id: owner, url };
+      if (cautions.length === 0) continue;
+      const areas = areasOf(record.coordinates);
+      for (const { url } of endpoints) {
+        const member = { ...name, ...areas, cluster: clusterId, endpoint: hash32(url) };
+        const caution = cautions.find(
+          (each) => contains(each, member) && !each.spared?.includes(hashOfEndpoint(member)),
+        );
+        if (!caution || !mayFetch(url, reach)) continue;
+        const cautioned = { ...caution, cluster_id: clusterId, hub_id: owner, url, subject: keyOfEndpoint(caution) };
+        this.#cautions.set(keyOf(cautioned), cautioned);
         this.cautioned.push(cautioned);
         const isInUse = record.state === "passing" && !record.draining && (!isTunnel(url) || reach.mayEnter);
         if (isInUse && endpointFault(record, url, name.service)?.cause === "ejection") this.unranked.push(cautioned);
       }
+      const own = usable.flatMap(({ url }) => this.#cautions.get(keyOf({ cluster_id: clusterId, url })) ?? []);
+      if (own.length > 0 && own.length === usable.length) this.#ofWholeClusters.push(own);
     }
   }
 
@@ -61,9 +91,25 @@ export class Endpoints {
 
   /** A suspicion and a return end by themselves, because no hub may be there to end them. */
   cautionOf(target: Target, now: Millis): Cautioned | undefined {
-    const found = this.cautioned.find((each) => isSameEndpoint(each, target));
+    const found = this.#cautions.size > 0 ? this.#cautions.get(keyOf(target)) : undefined;
     const mayLapse = found?.state === "suspect" || found?.state === "returning";
     return mayLapse && Math.abs(now - found.changedAt) > SUSPICION_MS ? undefined : found;
+  }
+
+  /** The clusters whose usable endpoints are all doubted. */
+  doubtedClusters(now: Millis): ClusterId[] {
+    const doubted = this.#ofWholeClusters.filter((all) => all.every((each) => isDoubted(this.cautionOf(each, now))));
+    return doubted.map(([first]) => (first as Cautioned).cluster_id);
+  }
+
+  /** Whether a cluster that fails its check has lately served visitors. */
+  servesAsLastResort({ cluster_id }: Target): boolean {
+    return this.#usual?.lastResorts?.includes(cluster_id) ?? false;
+  }
+
+  /** Whether a request of this kind that has failed would probably fail at the next endpoint too. */
+  isRetryFutile(kind: number): boolean {
+    return this.#usual?.futile === "all" || this.#usual?.futile === firstNameOf(kind);
   }
 
   /** Whether a request of this kind can settle a doubt. Reads show nothing about an endpoint that fails only writes. */
@@ -72,7 +118,7 @@ export class Endpoints {
   }
 
   isSlowByNature(kind: number): boolean {
-    return this.#slowKinds.includes(kind);
+    return this.#usual?.slowKinds.includes(kind) ?? false;
   }
 }
 

@@ -17,7 +17,7 @@ test("PASSIVE-11: many isolates with one request each admit about that share tog
 
 test("a busy isolate makes one trial a second, whatever their share is", () => {
   const sampler = new Sampler();
-  expect(times(1_000, (at) => sampler.takesTrial(TARGET, 10 * at))).toBe(11);
+  expect(times(1_000, (at) => sampler.takesTrial("a", 10 * at))).toBe(11);
 });
 
 test("one visitor leaves half of the samples to the others", () => {

@@ -51,8 +51,8 @@ export class Sampler {
     return credit >= 1;
   }
 
-  takesTrial(target: Target, now: Millis): boolean {
-    return this.#trials.take(keyOf(target), now) === null;
+  takesTrial(subject: string, now: Millis): boolean {
+    return this.#trials.take(subject, now) === null;
   }
 
   /** Whether the endpoint gets a request while no endpoint is known to work (PASSIVE-10). */

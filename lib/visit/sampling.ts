@@ -162,8 +162,8 @@ export class Sampling implements Observer {
       service: name,
       cluster: target.cluster_id,
       endpoint: hash32(target.url),
-      visitor: hash32(visitor) >>> VISITOR_SHIFT,
-      ...(visitor !== client && { client: hash32(client) >>> VISITOR_SHIFT }),
+      visitor: hashOfVisitor(visitor),
+      ...(visitor !== client && { client: hashOfVisitor(client) }),
       ...health.restriction,
       page: hash32(path),
       kind: kindOf(this.#visit),
@@ -265,5 +265,7 @@ function mayBeVisitorsFault(followed: Followed, { ending, answer }: Ended<Answer
   return ending === "abandoned" && waitedMsOf(followed) < WAITING_MARKS_MS[0];
 }
 
-/** The remaining 16 bits tell visitors apart, but cannot be traced back to an address or a sticky key. */
-const VISITOR_SHIFT = 16;
+/** Its 16 bits tell visitors apart, but cannot be traced back to an address or a sticky key. */
+export function hashOfVisitor(key: string): number {
+  return hash32(key) >>> 16;
+}

@@ -16,7 +16,10 @@ const trickles = () => {
 };
 const breaks = () => new Response(new ReadableStream({ pull: (body) => body.error(new Error("reset")) }));
 
-type Asked = Partial<Record<"path" | "method" | "agent" | "accept" | "cookie", string>> & { isNew?: boolean };
+type Asked = Partial<Record<"path" | "method" | "agent" | "accept" | "cookie", string>> & {
+  isNew?: boolean;
+  hasCookie?: boolean;
+};
 
 /** The copy `a` is near and holds the sessions. `b` has had no request. */
 async function shop(rules: Partial<ServiceRules> = {}, isOnNode = false) {
@@ -51,7 +54,7 @@ async function shop(rules: Partial<ServiceRules> = {}, isOnNode = false) {
       const headers = {
         "user-agent": agent,
         accept,
-        cookie: isNew ? "consent=1" : `${asked.cookie ?? cookie}; session=1`,
+        ...(asked.hasCookie !== false && { cookie: isNew ? "consent=1" : `${asked.cookie ?? cookie}; session=1` }),
       };
       const answer = world.start(path, headers, { method });
       answer.then(async (response) => (body = await response.text())).catch(() => undefined);
@@ -66,6 +69,8 @@ async function shop(rules: Partial<ServiceRules> = {}, isOnNode = false) {
 }
 
 const mixed = (n: number) => ({ method: n % 2 ? "POST" : "GET", isNew: n % 4 > 1 });
+/** Spreads the requests over three routes, because one slow route would be no evidence against a copy. */
+const varied = (n: number) => ({ ...mixed(n), path: ["/page", "/cart", "/search"][n % 3] });
 const harmed = (got: readonly string[]): number => got.filter((body) => body !== "a" && body !== "b").length;
 
 test.each([
@@ -78,8 +83,9 @@ test.each([
   ["breaks each body off", breaks, 10],
 ])("PASSIVE-1: all visitors leave a copy that %s, although its check passes", async (_, fault, most) => {
   const { world, judge, browse } = await shop();
+  await browse(6, varied);
   world.does.a = fault;
-  const got = await browse(24, mixed);
+  const got = await browse(24, varied);
   expect(got.slice(-4)).toEqual(["b", "b", "b", "b"]);
   expect(harmed(got)).toBeLessThanOrEqual(most);
   expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
@@ -95,11 +101,11 @@ test.each([
   async (_, seconds, fault) => {
     const requests = seconds / 10;
     const { world, judge, browse } = await shop();
-    await browse(2, (n) => mixed(n + 2), 10_000);
+    await browse(6, (n) => varied(n + 2), 10_000);
     world.does.a = fault;
-    await browse(requests, mixed, 10_000);
+    await browse(requests, varied, 10_000);
     expect(judge.health.sick).toMatchObject([{ clusterId: "a" }]);
-    await browse(24 - requests, (n) => mixed(n + requests), 10_000);
+    await browse(24 - requests, (n) => varied(n + requests), 10_000);
     expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
   },
 );
@@ -197,8 +203,9 @@ test.each([
   ["breaks each body off", breaks],
 ])("PASSIVE-11: a copy that %s gets few trials, because no peer can repeat them", async (_, fault) => {
   const { world, browse } = await shop({ affinity: "none" });
+  await browse(6, varied);
   world.does.a = fault;
-  await browse(24, mixed);
+  await browse(24, (n) => ({ ...varied(n), ...(n % 4 === 2 && { hasCookie: false }) }));
   world.calls.length = 0;
   for (let n = 0; n < 60; n++, await world.pass(2_000))
     world
@@ -337,7 +344,9 @@ test.each([
 test("PASSIVE-2: files that are still served do not hide pages that hang", async () => {
   const { world, judge, browse } = await shop();
   world.does.a = (request) => (request.url.endsWith(".css") ? new Response("a") : hangs(request));
-  await browse(30, (n) => ({ path: n % 2 ? "/style.css" : `/page/${n}` }));
+  await browse(30, (n) =>
+    n % 2 ? { path: "/style.css" } : { path: `/page/${n}`, accept: "text/html,application/xhtml+xml" },
+  );
   expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
 });
 
@@ -427,14 +436,14 @@ test.each([
 });
 
 const rarelyWrites = (n: number) => ({
-  ...(n % 8 === 0 && { method: "POST", path: "/order" }),
+  ...(n % 8 === 0 && { method: "POST", path: n % 16 === 0 ? "/order" : "/review" }),
   isNew: n % 3 === 0,
   accept: "text/html,application/xhtml+xml",
 });
 
 test("PASSIVE-8: a copy that fails its few writes is ejected, and only writes bring it back", async () => {
   const { world, judge, browse } = await shop();
-  await browse(2, rarelyWrites);
+  await browse(9, rarelyWrites);
   world.does.a = ({ method }) => (method === "POST" ? fails() : new Response("a"));
   await browse(200, rarelyWrites);
   expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
@@ -445,7 +454,7 @@ test("PASSIVE-8: a copy that fails its few writes is ejected, and only writes br
 });
 
 test.each([
-  ["used to work are reported", 1, ["failing"]],
+  ["used to work are reported", 9, ["failing"]],
   ["have never worked are ignored", 0, []],
 ])("PASSIVE-8: if all copies fail them, writes that %s", async (_, served, states) => {
   const { world, judge, browse } = await shop();

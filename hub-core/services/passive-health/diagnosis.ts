@@ -1,8 +1,9 @@
 /** Compares an endpoint's latest failures with its own past, and with the same requests at its peers. */
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { type Sample as Counts, evidenceOf, isConclusive } from "../traffic/evidence.ts";
-import { WAITING_MARKS_MS } from "../traffic/samples.ts";
-import type { History, Judged } from "./history.ts";
+import { firstNameOf, isFile, lastNameOf } from "../traffic/kinds.ts";
+import { isWrite, WAITING_MARKS_MS } from "../traffic/samples.ts";
+import { type History, isLost, type Judged } from "./history.ts";
 
 export interface Diagnosis {
   /** The samples since the failures began. */
@@ -10,6 +11,10 @@ export interface Diagnosis {
   readonly bad: readonly Judged[];
   /** The peers are clearly `better`, or fail `alike`. */
   readonly peers: "better" | "alike" | "unknown";
+  /** True if the peers have lately served what fails here, although that may be too little for a verdict. */
+  readonly doPeersServe: boolean;
+  /** True if the work or the fault of one route could explain everything, so that nothing speaks against the endpoint. */
+  readonly isOfRoute: boolean;
 }
 
 /** A lower share of bad requests is not worth the sessions that an ejection ends. */
@@ -18,6 +23,11 @@ const LEAST_SHARE_OF_WRITES = 0.8;
 const LEAST_VISITORS = 3;
 const LEAST_TO_EJECT = 6;
 const MANY_KINDS = 8;
+/** Fewer routes can fail or get slow everywhere at one moment, unless they are most of what the endpoint serves. */
+const MANY_ROUTES = 4;
+/** A route with this share of the requests is the endpoint's only one. */
+const ONLY_ROUTE = 0.9;
+const LEAST_SERVED_BY_PEERS = 2;
 const LEAST_IF_FLAPPING = 10;
 const PAUSE_MS: DurationMs = 1_500;
 /** A fault may reach a peer this much earlier, and still be a shared one. */
@@ -29,27 +39,53 @@ const SHARED_WITHIN_MS: DurationMs = 60_000;
  */
 const TESTS = { suspicion: 1, cleanly: 4, alone: 200, otherwise: 1e6 };
 
-/** Returns null if nothing speaks against the endpoint (PASSIVE-3, PASSIVE-4). */
-export function diagnose(own: History, peers: readonly History[], now: Millis): Diagnosis | null {
+/** Returns null if nothing is unusual (PASSIVE-3, PASSIVE-4). With `areWrites`, the histories lack the reads. */
+export function diagnose(own: History, peers: readonly History[], now: Millis, areWrites = false): Diagnosis | null {
   const recent = own.recent(now);
   const run = runOf(recent);
   if (run.length < LEAST_VISITORS) return null;
   const bad = run.filter(({ isBad }) => isBad);
   if (!isBroad(run, bad, own) || mayBePause(bad)) return null;
+  const extent = extentOf(run, recent);
+  // A late response can be the work that the request has asked for, whereas an error or a lost request cannot.
+  const lost = bad.filter(isLost).length;
+  const mayBeWork = lost < LEAST_VISITORS || lost <= bad.filter(({ result }) => result === "served").length;
+  const isOfRoute = extent === "some routes" || (extent === "only route" && (mayBeWork || areWrites));
+  // The path of a read names its work, so the same paths at a peer can be compared. A write has its work in its body.
+  const reads = bad.filter(({ kind }) => !isWrite(kind));
+  const isComparable =
+    !(isOfRoute && mayBeWork) ||
+    (new Set(reads.map(({ page }) => page)).size >= LEAST_VISITORS && shareOf(countsOf(run)) >= ONLY_ROUTE);
+  const { there, ...comparison } = compare(run, bad, peers, now);
+  if (isComparable && comparison.peers === "better") return { run, bad, ...comparison, isOfRoute: false };
+  // Writes that nearly all fail are worth an alert even if they have one route, and an only route can be overloaded.
+  if (isOfRoute && !areWrites && (extent === "some routes" || reads.length === 0)) return null;
+  const isUnusual = [own.past, there].some((usual) => isConclusive(evidenceOf(usual, countsOf(run)), TESTS.suspicion));
+  const found = comparison.peers === "alike" ? "alike" : "unknown";
+  return isUnusual ? { run, bad, ...comparison, peers: found, isOfRoute } : null;
+}
+
+interface Comparison extends Pick<Diagnosis, "peers" | "doPeersServe"> {
+  /** The same requests at the peers. */
+  readonly there: Counts;
+}
+
+function compare(run: readonly Judged[], bad: readonly Judged[], peers: readonly History[], now: Millis): Comparison {
   const from = (bad[0] as Judged).at;
   const until = (bad.at(-1) as Judged).at;
-  const kinds = new Set(bad.map(({ kind }) => kind));
   // If each page is a kind of its own, the peers never get the same ones. Waits at many kinds are no fault of a page.
   const isGeneral = new Set(bad.flatMap(({ kind, result }) => (result === "failed" ? [] : kind))).size >= MANY_KINDS;
+  const keyOf = ({ kind }: Judged): number => (isGeneral ? firstNameOf(kind) : kind);
+  const failed = new Set(bad.map(keyOf));
   const around = peers
     .flatMap((peer) => peer.recent(now))
-    .filter(({ kind, at }) => (isGeneral || kinds.has(kind)) && at >= from - SHARED_WITHIN_MS);
+    .filter((sample) => failed.has(keyOf(sample)) && sample.at >= from - SHARED_WITHIN_MS);
   // A success before or after the failures says nothing, because a shared fault begins and ends too.
   const theirs = around.filter(({ at, isBad }) => isBad || (from < at && at < until));
   const there = countsOf(theirs);
-  const lastServedAt = Math.max(...theirs.map(({ at, isBad }) => (isBad ? 0 : at)));
-  const compared = new Set(theirs.map(({ kind }) => kind));
-  const here = countsOf(run.filter(({ kind }) => compared.has(kind) || (isGeneral && theirs.length > 0)));
+  const lastServedAt = theirs.reduce((latest, { at, isBad }) => (isBad ? latest : Math.max(latest, at)), 0);
+  const compared = new Set(theirs.map(keyOf));
+  const here = countsOf(run.filter((sample) => compared.has(keyOf(sample))));
   const isAlike = there.bad >= LEAST_VISITORS && 3 * shareOf(there) > shareOf(here);
   const isMostlyBad = here.bad === here.requests || here.bad >= Math.max(LEAST_IF_FLAPPING, here.requests / 2);
   const tests = there.bad > 0 ? TESTS.otherwise : isMostlyBad ? TESTS.cleanly : TESTS.alone;
@@ -58,14 +94,14 @@ export function diagnose(own: History, peers: readonly History[], now: Millis): 
     here.bad >= LEAST_TO_EJECT &&
     lastServedAt > (bad[bad.length >> 1] as Judged).at &&
     isConclusive(evidenceOf(there, here), tests);
-  if (isWorse) return { run, bad, peers: "better" };
-  const isUnusual = [own.past, there].some((usual) => isConclusive(evidenceOf(usual, countsOf(run)), TESTS.suspicion));
-  return isUnusual ? { run, bad, peers: isAlike ? "alike" : "unknown" } : null;
+  const since = countsOf(around.filter(({ at }) => at > from));
+  const doPeersServe = isWorse || (since.requests >= LEAST_SERVED_BY_PEERS && shareOf(since) < LEAST_SHARE);
+  return { there, peers: isWorse ? "better" : isAlike ? "alike" : "unknown", doPeersServe };
 }
 
 /** Like `diagnose`, for histories of writes. Only errors count, in nearly all writes, and of kinds that have worked (PASSIVE-8). */
 export function diagnoseWrites(own: History, peers: readonly History[], now: Millis): Diagnosis | null {
-  const found = diagnose(own, peers, now);
+  const found = diagnose(own, peers, now, true);
   if (!found) return null;
   const failed = found.bad.filter(({ result }) => result === "failed");
   // A scanner's writes may fail at a healthy endpoint too.
@@ -93,21 +129,51 @@ function mayBePause(bad: readonly Judged[]): boolean {
   return bad.every(isShortWait) && (bad.at(-1) as Judged).at - (bad[0] as Judged).at < PAUSE_MS;
 }
 
-/** Whether the failures remain without the worst visitor, and without the worst page. */
+/** Whether the failures remain without the worst client, without the worst sticky key, and without the worst page. */
 function isBroad(run: readonly Judged[], bad: readonly Judged[], own: History): boolean {
-  const distinct = (field: "visitor" | "page"): number => new Set(bad.map((sample) => sample[field])).size;
-  if (distinct("visitor") < LEAST_VISITORS) return false;
+  const distinct = (field: "client" | "page"): number => new Set(bad.map((sample) => sample[field])).size;
+  if (distinct("client") < LEAST_VISITORS) return false;
   if (bad.every(({ mayBePoll }) => mayBePoll) && distinct("page") < LEAST_VISITORS) return false;
   if (distinct("page") === 1 && !own.hasOnly((bad[0] as Judged).page)) return false;
-  return (["visitor", "page", "kind"] as const).every((field) => {
-    const [worst] = [...Map.groupBy(bad, (sample) => sample[field])].reduce((a, b) =>
-      b[1].length > a[1].length ? b : a,
-    );
-    // Many pages of a kind that used to work are more than one page.
-    if (field === "kind" && (own.usualMs(worst) ?? Infinity) < WAITING_MARKS_MS[0]) return true;
-    const rest = countsOf(run.filter((sample) => sample[field] !== worst));
+  return (["client", "visitor", "page"] as const).every((field) => {
+    const rest = withoutWorst(run, (sample) => sample[field]);
     return rest.requests === 0 || shareOf(rest) >= LEAST_SHARE / 2;
   });
+}
+
+/**
+ * How much of the endpoint's work the failures affect (PASSIVE-16). A route is named by the first or by the last name in its
+ * paths. A name that nearly all requests share, such as a prefix, tells no routes apart.
+ */
+function extentOf(run: readonly Judged[], recent: readonly Judged[]): "endpoint" | "only route" | "some routes" {
+  // The first slow request of a kind shows only how long that kind takes.
+  const isTelling = ({ kind, isBad, mayBePoll }: Judged): boolean => (isBad ? !mayBePoll : !isFile(kind));
+  const telling = run.filter(isTelling);
+  const all = recent.filter(isTelling);
+  const extents = [firstNameOf, lastNameOf].map((nameOf) => {
+    const routeOf = ({ kind }: Judged): number => nameOf(kind);
+    const routes = new Set(telling.filter(({ isBad }) => isBad).map(routeOf));
+    const affected = all.filter((sample) => routes.has(routeOf(sample)));
+    const largest = Math.max(
+      0,
+      ...Map.groupBy(affected, routeOf)
+        .values()
+        .map(({ length }) => length),
+    );
+    if (largest >= ONLY_ROUTE * all.length) return "only route";
+    const rest = withoutWorst(telling, routeOf);
+    const isSpread = rest.bad >= Math.max(1, Math.min(LEAST_VISITORS, rest.requests)) && shareOf(rest) >= LEAST_SHARE;
+    return isSpread && (routes.size >= MANY_ROUTES || 2 * affected.length > all.length) ? "endpoint" : "some routes";
+  });
+  return extents.includes("some routes") ? "some routes" : extents.includes("endpoint") ? "endpoint" : "only route";
+}
+
+/** Leaves out the samples with the value that has most failures. */
+function withoutWorst(samples: readonly Judged[], keyOf: (sample: Judged) => number): Counts {
+  const groups = Array.from(Map.groupBy(samples, keyOf).values(), countsOf);
+  const worst = groups.reduce((a, b) => (b.bad > a.bad ? b : a), { requests: 0, bad: 0 });
+  const { requests, bad } = countsOf(samples);
+  return { requests: requests - worst.requests, bad: bad - worst.bad };
 }
 
 export function detailOf({ run, bad }: Diagnosis): string {

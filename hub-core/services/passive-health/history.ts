@@ -2,12 +2,18 @@
 
 import { BoundedMap } from "../../base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { type EndpointName, LATE_MS, type Sample, SLOW_FACTOR, WAITING_MARKS_MS } from "../traffic/samples.ts";
+import { LATE_MS, type Sample, SLOW_FACTOR, WAITING_MARKS_MS } from "../traffic/samples.ts";
 
-export interface Judged extends Omit<Sample, keyof EndpointName | "isRepeat"> {
+export interface Judged
+  extends Pick<Sample, "id" | "at" | "result" | "ms" | "visitor" | "page" | "kind" | "isDocument"> {
+  /** Differs from `visitor` if that is a sticky key. */
+  readonly client: number;
+  readonly isInBody: boolean;
   readonly isBad: boolean;
   /** It is slow, but nothing is known about its kind. */
   readonly mayBePoll: boolean;
+  /** Requests of its kind used to be served within seconds. */
+  readonly wasQuick: boolean;
   /** Its duration beyond the usual one. An error counts as a wait, because a full queue refuses requests. */
   readonly extraMs: DurationMs;
   isLearned: boolean;
@@ -15,8 +21,10 @@ export interface Judged extends Omit<Sample, keyof EndpointName | "isRepeat"> {
 
 export const WINDOW_MS: DurationMs = 300_000;
 const MAX_RECENT = 48;
-/** One visitor must not fill the window. */
-const MAX_OF_VISITOR = 5;
+/** Neither one client nor the clients with one sticky key may fill the window. */
+const MAX_OF = { client: 5, visitor: 16 };
+const MAX_VISITORS = 256;
+export const MAX_REPEATS = 8;
 const MAX_KINDS = 32;
 /** The usual time may be that of a nearer endpoint. */
 const PROMPT = { requests: 3, factor: 1.25, latencyMs: 150 };
@@ -27,14 +35,26 @@ const LEAST_POLLS = 3;
 const TIMES = { kept: 16, apartMs: 2_000, atOnce: 4, countAfterMs: 10_000 };
 /** The usual rate of failures reflects about this many samples. */
 const MEMORY = 300;
+/** An endpoint without a past is assumed to have served this many requests. */
+const PRIOR = 30;
 
 export function hangs({ result, ms }: Pick<Sample, "result" | "ms">): boolean {
   return result !== "served" && ms >= WAITING_MARKS_MS[1];
 }
 
+/** Whether the visitor has got nothing. A late response, or one that may still come, can also be slow work. */
+export function isLost(sample: Judged): boolean {
+  const { result, isBad, mayBePoll, isDocument, isInBody } = sample;
+  if (result === "failed" || result === "cut") return true;
+  return isBad && !mayBePoll && (result === "unanswered" ? !isInBody : isDocument && hangs(sample) && sample.wasQuick);
+}
+
+function latestOf(times: Millis[]): Millis[] {
+  return times.sort((a, b) => b - a).slice(0, PROMPT.requests);
+}
+
 export class History {
-  /** An endpoint without a past is assumed to have worked. */
-  readonly past = { requests: 30, bad: 0 };
+  readonly past = { requests: PRIOR, bad: 0 };
   /** In the order of arrival. */
   #recent: Judged[] = [];
   /** The usual durations by kind, with the latest kind last. */
@@ -44,6 +64,28 @@ export class History {
 
   /** The starts of the latest requests that took hardly longer than usual. */
   #promptAt: Millis[] = [];
+
+  /** Its latest visitors, with the newest last. */
+  visitors: number[] = [];
+  /** The latest requests that it has got after another endpoint. */
+  repeats: Judged[] = [];
+
+  /** Combines the histories of a domain's members. Nothing that it learns changes them. */
+  static merged(all: readonly History[], now: Millis): History {
+    const merged = new History();
+    const recent = all.flatMap((each) => each.recent(now)).sort((a, b) => a.at + a.ms - (b.at + b.ms));
+    for (const sample of recent.slice(-4 * MAX_RECENT)) merged.#keep({ ...sample });
+    for (const each of all) {
+      merged.past.requests += each.past.requests - PRIOR;
+      merged.past.bad += each.past.bad;
+      for (const [kind, times] of each.#times) merged.#times.set(kind, [...times]);
+      if (each.#main.lead > merged.#main.lead) merged.#main = { ...each.#main };
+    }
+    merged.#promptAt = latestOf(all.flatMap((each) => each.#promptAt));
+    const share = Math.ceil(MAX_VISITORS / all.length);
+    merged.visitors = [...new Set(all.flatMap(({ visitors }) => visitors.slice(-share)))].slice(-MAX_VISITORS);
+    return merged;
+  }
 
   /** The start of the latest request that was served promptly. */
   get promptAt(): Millis {
@@ -93,6 +135,7 @@ export class History {
     const { id, at, result, ms, visitor, page, kind, isDocument } = sample;
     const earlier = this.#recent.findIndex((known) => known.id === id);
     if (earlier >= 0) this.#recent.splice(earlier, 1);
+    if (!this.visitors.includes(visitor) && this.visitors.push(visitor) > MAX_VISITORS) this.visitors.shift();
     const isBroken = result === "failed" || result === "cut";
     // A caller with a short deadline suffers as soon as it has waited for longer than any recent response took.
     const isSlow =
@@ -106,10 +149,10 @@ export class History {
       return;
     }
     if (result === "served" && ms <= PROMPT.factor * (usualMs ?? 0) + PROMPT.latencyMs)
-      this.#promptAt = [...this.#promptAt, at].sort((a, b) => b - a).slice(0, PROMPT.requests);
+      this.#promptAt = latestOf([...this.#promptAt, at]);
     const mayBePoll = isSlow && !isBroken && !(isDocument && hangs(sample)) && usualMs === undefined;
     const extraMs = isBroken ? LATE_MS : Math.max(0, ms - (usualMs ?? ms));
-    this.#recent.push({
+    const judged = {
       extraMs,
       isInBody: sample.isInBody === true || result === "cut",
       id,
@@ -117,17 +160,18 @@ export class History {
       result,
       ms,
       visitor,
+      client: sample.client ?? visitor,
       page,
       kind,
       isDocument,
       isBad,
       mayBePoll,
+      wasQuick: (usualMs ?? Infinity) < WAITING_MARKS_MS[0],
       isLearned: false,
-    });
+    };
+    this.#keep(judged);
     if (this.hasBad) this.#excuseOvertaken();
-    const own = this.#recent.filter((known) => known.visitor === visitor);
-    if (own.length > MAX_OF_VISITOR) this.#recent.splice(this.#recent.indexOf(own[0] as Judged), 1);
-    if (this.#recent.length > MAX_RECENT) this.#recent.shift();
+    if (sample.isRepeat && result !== "waiting") this.repeats = [...this.repeats, judged].slice(-MAX_REPEATS);
   }
 
   /**
@@ -161,6 +205,15 @@ export class History {
   forgetBad(): void {
     const failedAt = Math.max(...this.#recent.filter(({ isBad }) => isBad).map(({ at }) => at));
     this.#recent = this.#recent.filter(({ at }) => at > failedAt);
+  }
+
+  #keep(sample: Judged): void {
+    this.#recent.push(sample);
+    for (const field of ["client", "visitor"] as const) {
+      const own = this.#recent.filter((known) => known[field] === sample[field]);
+      if (own.length > MAX_OF[field]) this.#recent.splice(this.#recent.indexOf(own[0] as Judged), 1);
+    }
+    if (this.#recent.length > MAX_RECENT) this.#recent.shift();
   }
 
   /**

@@ -3,6 +3,7 @@ import { hash32 } from "../../base/random.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../catalog/routing/testing/memory-catalog.ts";
 import { TrafficOutbox } from "../traffic/batches.ts";
 import { SUSPICION_MS } from "../traffic/findings.ts";
+import { kindOfRequest } from "../traffic/kinds.ts";
 import { MAX_SAMPLES, type Sample } from "../traffic/samples.ts";
 import { Judge } from "./judge.test-helper.ts";
 import { MAX_VERDICTS } from "./records.ts";
@@ -31,7 +32,7 @@ function service(catalog = catalogOf({ default: ["a", "b", "c"] })) {
   const play = (
     seconds: number,
     outcomes: Record<string, Outcome>,
-    { rate = 2, namespace = "default", kind = 1 } = {},
+    { rate = 2, namespace = "default", kind = undefined as number | undefined } = {},
   ) => {
     for (let step = 0; step < seconds * rate; step++) {
       now += 1_000 / rate;
@@ -45,7 +46,7 @@ function service(catalog = catalogOf({ default: ["a", "b", "c"] })) {
           at: began[cluster],
           visitor: id,
           page: id,
-          kind,
+          kind: kind ?? kindOfRequest("GET", `/${"abcd"[step % 4]}`, ""),
           isDocument: false,
           isRepeat: false,
         };

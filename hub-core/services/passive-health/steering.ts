@@ -5,21 +5,13 @@
 
 import { BoundedMap } from "../../base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
+import { keyOfEndpoint } from "../traffic/failure-domains.ts";
 import type { Caution } from "../traffic/findings.ts";
 import { type EndpointName, LATE_MS, type Sample } from "../traffic/samples.ts";
 import type { Judged } from "./history.ts";
 import { Overload } from "./overload.ts";
 import { returnedAfter, rounded, Share, trialsAfter } from "./share.ts";
-import {
-  EJECT_AFTER_MS,
-  isProof,
-  keyOf,
-  MAX_WATCHED,
-  RECOVERY,
-  serviceOf,
-  tellingFor,
-  type Watched,
-} from "./watched.ts";
+import { EJECT_AFTER_MS, isProof, MAX_WATCHED, RECOVERY, serviceOf, tellingFor, type Watched } from "./watched.ts";
 
 /** The suspicion or the ejection of an endpoint. */
 export type Doubt = Pick<Caution, "state" | "kinds" | "changedAt">;
@@ -55,6 +47,12 @@ export class Steering {
     overload.count(samples, now);
   }
 
+  /** Whether the service has a surge, or has had an overload lately. */
+  isStrained(name: EndpointName, now: Millis): boolean {
+    const overload = this.#overloads.get(serviceOf(name));
+    return overload !== undefined && (overload.isSurging || overload.isRecent(now));
+  }
+
   /** Whether the durations of the service's requests may contain a wait in a queue. */
   mayQueue(name: EndpointName, now: Millis): boolean {
     if (this.#overloads.get(serviceOf(name))?.isRecent(now)) return true;
@@ -78,10 +76,10 @@ export class Steering {
     const isInSurge = overload.isSurging && run.some(({ isBad, at, ms }) => isBad && now - at - ms < OVERLOAD.reliefMs);
     const hasSign = overload.isRecent(now) || isInSurge || earlier.length > 0;
     if (!hasSign || peers.length === 0 || !mayBeLoad(run) || now - history.promptSince > OVERLOAD.reliefMs) {
-      overload.exclude(keyOf(name));
+      overload.exclude(keyOfEndpoint(name));
       return [];
     }
-    const overloaded = [keyOf(name), ...earlier];
+    const overloaded = [keyOfEndpoint(name), ...earlier];
     for (const key of overloaded) {
       overload.include(key, now);
       this.#shares.delete(key);
@@ -91,14 +89,15 @@ export class Steering {
 
   /** Call after the endpoint was judged. */
   follow(watched: Watched, now: Millis): void {
-    const key = keyOf(watched.name);
+    const key = keyOfEndpoint(watched.name);
     const doubt = this.#doubtOf(key);
     if (!doubt && watched.excusedMs !== null) {
       this.#shares.delete(key);
       this.#excusedAt.renew(serviceOf(watched.name), now);
     }
     // The failures that have caused the cut may have turned out to be slow pages.
-    if (!doubt && this.#shares.get(key)?.isCut && !watched.history.hasBad && !this.#shares.get(key)?.wasEjected)
+    const wasFalse = watched.keepsClients || !watched.history.hasBad;
+    if (!doubt && this.#shares.get(key)?.isCut && wasFalse && !this.#shares.get(key)?.wasEjected)
       this.#shares.delete(key);
     if (!doubt && !this.#shares.has(key)) return;
     const share = this.#shares.get(key) ?? new Share();
@@ -165,7 +164,7 @@ export class Steering {
   sharesOf(caution: Caution, now: Millis): Pick<Caution, "share" | "trials" | "spreads"> | null {
     const { state, changedAt } = caution;
     if (state === "failing") return null;
-    const key = keyOf(caution);
+    const key = keyOfEndpoint(caution);
     const sampledAt = Math.max(changedAt, this.#watched.get(key)?.sampledAt ?? 0);
     const own = this.#shares.get(key);
     // Trying the peers in turn would move more visitors if all endpoints are slow.
@@ -183,13 +182,15 @@ export class Steering {
   #hasPromptPeer(name: EndpointName, since: Millis): boolean {
     return [...this.#watched.values()].some(
       (each) =>
-        each.history.promptAt > since && serviceOf(each.name) === serviceOf(name) && keyOf(each.name) !== keyOf(name),
+        each.history.promptAt > since &&
+        serviceOf(each.name) === serviceOf(name) &&
+        keyOfEndpoint(each.name) !== keyOfEndpoint(name),
     );
   }
 }
 
 /** A queue makes requests wait, or refuses some of them while others are served. */
-function mayBeLoad(run: readonly Judged[]): boolean {
+export function mayBeLoad(run: readonly Judged[]): boolean {
   const errors = run.filter(({ result }) => result === "failed" || result === "cut").length;
   return errors < MOSTLY_ERRORS * (run.findLastIndex(({ isBad }) => isBad) + 1);
 }

@@ -1,18 +1,21 @@
 /** Sums up how long the requests of each service usually take, so that edges take no slow page for a fault (PASSIVE-12). */
 
-import type { DurationMs, Millis } from "../../base/types.ts";
+import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import type { UsualTimes } from "../traffic/findings.ts";
+import { firstNameOf } from "../traffic/kinds.ts";
 import { LATE_MS } from "../traffic/samples.ts";
-import { WINDOW_MS } from "./history.ts";
-import { byNamespace, serviceOf, type Watched } from "./watched.ts";
+import { MAX_REPEATS, WINDOW_MS } from "./history.ts";
+import { byNamespace, serviceOf, type WatchedEndpoint } from "./watched.ts";
 
 /** A proxy that knows nothing about a service expects its responses within twice this time. */
 const QUICK_MS: DurationMs = 250;
 const MAX_SERVICES = 32;
 const MAX_SLOW_KINDS = 8;
+const MAX_LAST_RESORTS = 8;
+const LEAST_FUTILE = 3;
 
 /** Quick services are left out, and so are endpoints without recent samples. */
-export function usualTimesOf(endpoints: readonly Watched[], now: Millis): UsualTimes[] {
+export function usualTimesOf(endpoints: readonly WatchedEndpoint[], now: Millis): UsualTimes[] {
   const current = endpoints.filter(({ sampledAt = 0 }) => Math.abs(now - sampledAt) < WINDOW_MS);
   const services = Map.groupBy(current, ({ name }) => serviceOf(name)).values();
   const slow = [...services].flatMap((all): UsualTimes[] => {
@@ -29,8 +32,10 @@ export function usualTimesOf(endpoints: readonly Watched[], now: Millis): UsualT
     const presentMs = latest.excusedMs ?? 0;
     const typicalMs = Math.max(medianOf(medians.map(({ ms }) => ms)), presentMs);
     const slowKinds = medians.filter(({ ms }) => ms > 2 * Math.max(QUICK_MS, typicalMs)).map(({ kind }) => kind);
-    if (typicalMs <= QUICK_MS && slowKinds.length === 0) return [];
-    const { namespace, service } = (all[0] as Watched).name;
+    const lastResorts = lastResortsOf(all, now);
+    const futile = futileOf(all, now);
+    if (typicalMs <= QUICK_MS && slowKinds.length === 0 && futile === undefined && lastResorts.length === 0) return [];
+    const { namespace, service } = (all[0] as WatchedEndpoint).name;
     const ms = typicalMs > QUICK_MS ? Math.round(typicalMs) : 0;
     return [
       {
@@ -39,10 +44,31 @@ export function usualTimesOf(endpoints: readonly Watched[], now: Millis): UsualT
         ms,
         slowKinds: slowKinds.slice(-MAX_SLOW_KINDS),
         ...(presentMs >= LATE_MS && { areAllSlow: true }),
+        ...(futile !== undefined && { futile }),
+        ...(lastResorts.length > 0 && { lastResorts }),
       },
     ];
   });
   return byNamespace(slow).slice(0, MAX_SERVICES);
+}
+
+function lastResortsOf(endpoints: readonly WatchedEndpoint[], now: Millis): ClusterId[] {
+  const serving = endpoints.filter(
+    ({ located, history }) => located.inUseSince === null && history.recent(now).at(-1)?.isBad === false,
+  );
+  return [...new Set(serving.map(({ name }) => name.cluster))].slice(-MAX_LAST_RESORTS);
+}
+
+/** Finds out whether requests mostly fail again when they are repeated at another endpoint (PASSIVE-17). */
+function futileOf(endpoints: readonly WatchedEndpoint[], now: Millis): UsualTimes["futile"] {
+  const latest = endpoints
+    .flatMap(({ history }) => history.repeats.filter(({ at }) => Math.abs(now - at) < WINDOW_MS))
+    .sort((a, b) => a.at - b.at)
+    .slice(-MAX_REPEATS);
+  const failed = latest.filter(({ result }) => result === "failed");
+  if (failed.length < LEAST_FUTILE || 2 * failed.length <= latest.length) return undefined;
+  const [route, other] = new Set(failed.map(({ kind }) => firstNameOf(kind)));
+  return other === undefined ? route : "all";
 }
 
 /** The lower one of two middle values, and 0 for none. */

@@ -1,22 +1,32 @@
-/** An endpoint whose samples a hub keeps, and the names by which the hub finds it. */
+/** An endpoint or a failure domain whose samples a hub keeps, and the names by which the hub finds it. */
 
 import { inTurns } from "../../base/in-turns.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import type { Caution } from "../traffic/findings.ts";
 import { type EndpointName, isWrite } from "../traffic/samples.ts";
 import type { History, Judged } from "./history.ts";
+import type { JudgedEndpoint } from "./service-endpoints.ts";
 
 export interface Watched {
   readonly name: EndpointName;
-  readonly history: History;
+  /** For a domain, it is merged from the members before each judgement. */
+  history: History;
   /** The writes again, because in `history` the reads outweigh and displace them. */
-  readonly writes: History;
+  writes: History;
   /** The start of the failures that speak against the endpoint. */
   doubtedSince: Millis | null;
   /** Set while it does badly and no peer does better. It is the duration of the requests that it serves. */
   excusedMs: DurationMs | null;
+  /** Its latest doubt was too weak to move a client that it has had (PASSIVE-16). */
+  keepsClients?: boolean;
   sampledAt?: Millis;
+  /** Set for an endpoint. */
+  readonly located?: JudgedEndpoint;
+  /** Set for a domain. These members have served while the others failed. */
+  spared?: readonly EndpointName[];
 }
+
+export type WatchedEndpoint = Watched & Required<Pick<Watched, "located">>;
 
 /** A pause or a restart fails many requests at once, and must end no session. */
 export const EJECT_AFTER_MS: DurationMs = 8_000;
@@ -54,10 +64,6 @@ export function nameOf({ namespace, service, cluster, endpoint }: EndpointName):
   return { namespace, service, cluster, endpoint };
 }
 
-export function serviceOf({ namespace, service }: EndpointName): string {
+export function serviceOf({ namespace, service }: Pick<EndpointName, "namespace" | "service">): string {
   return `${namespace} ${service}`;
-}
-
-export function keyOf({ namespace, service, cluster, endpoint }: EndpointName): string {
-  return `${namespace} ${service} ${cluster} ${endpoint}`;
 }

@@ -1,8 +1,8 @@
 /** The conclusions that hubs draw from samples, as edges and site Workers get them. */
-import type { DurationMs, Millis } from "../../base/types.ts";
+import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import type { EndpointName } from "./samples.ts";
 
-/** The hubs' suspicion or verdict about an endpoint, as edges and site Workers get it. */
+/** The hubs' suspicion or verdict about an endpoint or a failure domain, as edges and site Workers get it. */
 export interface Caution extends EndpointName {
   /** A `suspect` keeps its sessions, but gets no new visitors. */
   readonly state: "suspect" | "failing" | "ejected" | "returning";
@@ -19,6 +19,10 @@ export interface Caution extends EndpointName {
   readonly spreads?: boolean;
   /** Hedges would only add to the service's load. */
   readonly isOverloaded?: boolean;
+  /** Set while no peer is known to do better. These visitors stay, and so do all writes and all requests with a cookie. */
+  readonly clients?: readonly number[];
+  /** The `hashOfEndpoint` of a domain's members to which the caution does not apply. */
+  readonly spared?: readonly number[];
 }
 
 /** The usual durations of a service whose requests are not all quick. A quiet isolate could not learn them itself. */
@@ -29,6 +33,10 @@ export interface UsualTimes extends Pick<EndpointName, "namespace" | "service"> 
   readonly slowKinds: readonly number[];
   /** `ms` is longer than it used to be, and the peers of a slow endpoint have proved no better. */
   readonly areAllSlow?: boolean;
+  /** A retry at another endpoint mostly fails too. The number is the `firstNameOf` the one route for which that holds. */
+  readonly futile?: number | "all";
+  /** The clusters that fail their check, and have served their latest visitor. */
+  readonly lastResorts?: readonly ClusterId[];
 }
 
 /** All that a hub has learned from samples, as it travels with each update of a catalog. */
