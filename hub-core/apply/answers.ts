@@ -21,6 +21,8 @@ export interface DeclarationChange {
 /** A service without a healthy cluster, and the hosts that work now and would depend on it. */
 export interface Unserved {
   readonly service: string;
+  /** Set if only the visitors with this filter are concerned. */
+  readonly filter?: string | undefined;
   readonly hosts: readonly string[];
   readonly reasons: readonly string[];
   /** Set if the cause is not a cluster, but a host with visitors that gives way to this one. */

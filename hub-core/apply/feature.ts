@@ -1,7 +1,9 @@
+import { covers } from "../base/namespaces.ts";
 import { answered } from "../base/problem.ts";
 import { DEFAULT_NAMESPACE } from "../base/types.ts";
 import type { Feature, Host, States } from "../hub/feature.ts";
 import {
+  extended,
   forCaller,
   inClustersNamespace,
   inNamespace,
@@ -11,7 +13,10 @@ import {
   type Rules,
   URGENT_WRITE,
 } from "../hub/requests/rules.ts";
+import { visitedStateOf } from "../services/serving/hub-state.ts";
+import { groupsOf, type VisitedState } from "../services/serving/visitors.ts";
 import type { UseView } from "../services/traffic/cluster-use.ts";
+import { replacementsOf } from "./replacements.ts";
 import { answerLocally, askGlobalGroup, type GlobalRequest, type SitesAnswers, type SitesRequest } from "./requests.ts";
 import { unsafeRemoval, withSafeDrain } from "./restored-clusters.ts";
 import { withheldFrom, withheldFromTunnel } from "./secrets.ts";
@@ -82,7 +87,23 @@ export const sites: Feature<"sites", Needs> = {
     },
     "sites-backup": { ...READ, ...GLOBAL, access: "unlimited-token", answerBytes: onePage },
   },
+  withheld: (hub, namespace, service) =>
+    groupsOf(stateOf(hub), namespace, service)
+      .slice(0, 1)
+      .flatMap(({ allowed, trusted }) => [...new Set(allowed).difference(new Set(trusted))].map(({ id }) => id)),
+  filtered: (hub, namespace, service) =>
+    groupsOf(stateOf(hub), namespace, service)
+      .slice(1)
+      .map(({ text, trusted }) => ({ filter: text, clusters: trusted.map(({ id }) => id) })),
   amends: {
+    "cluster-list": {
+      answer: (hub, request, next, _, asked) => {
+        const { replacing: id, service, namespace = DEFAULT_NAMESPACE, within = null } = forCaller(request, asked);
+        if (id === undefined || service === undefined || !covers(within, namespace)) return next(request);
+        const replacements = replacementsOf(stateOf(hub), { namespace, service, id }, hub.now);
+        return extended(next(request), () => ({ replacements }));
+      },
+    },
     "cluster-register": {
       refusal: (hub, { cluster }, caller) => withheldFrom(cluster, hub.declarations, hub.registry, caller),
       isRepair: ({ declarations }, { cluster: { namespace = DEFAULT_NAMESPACE, services } }) => {
@@ -96,3 +117,7 @@ export const sites: Feature<"sites", Needs> = {
     },
   },
 };
+
+function stateOf(hub: Host & States<Needs>): VisitedState {
+  return visitedStateOf(hub, hub.passiveHealth.sick);
+}

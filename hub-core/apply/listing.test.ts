@@ -25,7 +25,15 @@ test.each([
   const catalog = new MemoryCatalog();
   catalog.putCluster(clusterView("a", { service: { name: "web" }, record: { endpoints, failingEndpoints } }));
   const visits = { hasErrors: () => false, isAnswering: () => false };
-  const health = { catalog, splits: {}, activeOf: () => undefined, sick, visits };
+  const health = {
+    catalog,
+    splits: {},
+    activeOf: () => undefined,
+    sick,
+    visits,
+    filtersOf: () => [],
+    allowsLastResorts: () => true,
+  };
   const [web] = listSites([declaration([service("web", [])])], health).services;
   expect([web?.state, web?.clusters[0]?.failing_endpoints?.map(({ reason }) => reason)]).toEqual([state, reasons]);
 });

@@ -1,21 +1,20 @@
 /** Lists sites and their services, with the health that the catalog shows. */
 
 import { checkFaults, shownFaults } from "../base/checks/endpoints.ts";
-import type { Splits } from "../base/config/hub-config.ts";
 import type { CatalogView } from "../base/machine/catalog-view.ts";
 import type { ActiveService } from "../services/active/answers.ts";
 import type { Declaration, DeclaredService } from "../services/declaration/declaration.ts";
 import { urlsOf } from "../services/declaration/observed.ts";
 import { servicesOf } from "../services/declaration/service-hosts.ts";
-import { isEjected, isHelpless, isSick, type SickEndpoint } from "../services/passive-health/sick-endpoint.ts";
-import { isServed, serversOf } from "../services/serving/serving.ts";
+import type { SickEndpoint } from "../services/passive-health/sick-endpoint.ts";
+import { isServed } from "../services/serving/serving.ts";
+import { groupsOf, isSick, type VisitedState } from "../services/serving/visitors.ts";
 import type { AddressVerdict } from "../sites/outside/verdict.ts";
 import type { ListedAddress, ListedService, SiteList, SiteState } from "./answers.ts";
 
 /** All that decides about the state of a service. */
-interface Health {
+interface Health extends Pick<VisitedState, "splits" | "filtersOf" | "allowsLastResorts"> {
   readonly catalog: CatalogView;
-  readonly splits: Splits;
   activeOf(namespace: string, service: string): ActiveService | undefined;
   readonly sick: readonly SickEndpoint[];
   /** The results of visitors' requests, which may contradict the checks. */
@@ -56,11 +55,13 @@ function listAddress({ target, address, verdict, seen }: AddressVerdict): Listed
 }
 
 function listService(service: DeclaredService, namespace: string, health: Health): ListedService {
-  const { catalog, splits, activeOf, sick, visits } = health;
+  const { catalog, activeOf, sick, visits } = health;
   const { name, affinity } = service;
   const active = activeOf(namespace, name);
   const leased = active?.lacks_quorum ? null : active?.cluster_id;
-  const servers = serversOf({ catalog, splits, activeOf: () => leased }, namespace, name);
+  const groups = groupsOf({ ...health, activeOf: () => leased }, namespace, name);
+  const servers = groups[0]?.allowed ?? [];
+  const ejected = sick.filter(({ isEjected }) => isEjected);
   const clusters = servers
     .map(({ id, cluster, isHealthy, serves, hold }) => {
       const { region, state, reason, declaredIn } = cluster.record;
@@ -75,7 +76,7 @@ function listService(service: DeclaredService, namespace: string, health: Health
         state,
         reason,
         healthy: isHealthy && !isSick(cluster, name, sick),
-        serving: serves && !isEjected(cluster, name, sick),
+        serving: serves && !isSick(cluster, name, ejected),
         ...(hold && hold !== "standby" && { withheld: hold }),
         declared: declaredIn > 0,
         ...(isHealthy && failing.length > 0 && { failing_endpoints: failing }),
@@ -90,8 +91,10 @@ function listService(service: DeclaredService, namespace: string, health: Health
     service.clusters.every(({ id }) => catalog.cluster(id));
   const isLastResort = servers.some(({ serves, hold }) => serves && hold === "stopped");
   // A last resort in a window works, although its state is not a healthy one.
-  const working = servers.map((each) => (each.serves ? { ...each, isHealthy: true } : each));
-  const isDown = isServed(servers) ? isHelpless(working, name, sick) : !visits.isAnswering(namespace, name);
+  const works = groups.some(
+    ({ hasVisitors, able, lastResorts }) => hasVisitors && (able.length > 0 || isServed(lastResorts)),
+  );
+  const isDown = !works && (isServed(servers) || !visits.isAnswering(namespace, name));
   const state = isDown ? "down" : isWhole && !isLastResort ? "up" : "degraded";
   return { namespace, name, affinity, public: service.public, state, healthy, clusters, ...(active && { active }) };
 }

@@ -11,6 +11,7 @@ import { ACTIVE_PREFIX } from "../services/active/decision.ts";
 import { emptyDeclaration } from "../services/declaration/declaration.ts";
 import { type ServiceHost, serviceHostsOf } from "../services/declaration/service-hosts.ts";
 import { isListed, type NamespaceFilter } from "../services/namespace-filter.ts";
+import { visitedStateOf } from "../services/serving/hub-state.ts";
 import type { Declared } from "../services/store/declarations.ts";
 import { closureOf } from "../services/store/stored-form.ts";
 import { keptHostsOf } from "../sites/dns/targets.ts";
@@ -72,9 +73,7 @@ export interface SitesAnswers {
   "sites-backup": { readonly declarations: readonly SavedDeclaration[] };
 }
 
-type SitesParts = PlanParts &
-  Pick<Host, "agreement" | "catchUp" | "now"> &
-  States<"incidents" | "outside" | "passiveHealth">;
+type SitesParts = PlanParts & Pick<Host, "agreement" | "catchUp"> & States<"incidents" | "outside">;
 
 /** Replies now or in a later step. */
 export function askGlobalGroup(
@@ -131,8 +130,8 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
   if (request.kind === "sites-list") {
     const asked = all.filter(({ namespace }) => isListed(namespace, request));
     const list = listSites(asked, {
+      ...visitedStateOf(hub, hub.passiveHealth.sick),
       catalog: registry.catalog,
-      splits: hub.canaries.splits,
       activeOf: (namespace, service) => hub.active.of(namespace, service),
       sick: hub.passiveHealth.sick,
       visits: hub.incidents,

@@ -11,6 +11,13 @@ import { candidatesOf, firstChoiceOf } from "../services/active/candidates.ts";
 import type { ActiveDecision } from "../services/active/decision.ts";
 import { type Declaration, type Revived, singleActiveIn } from "../services/declaration/declaration.ts";
 import { isServed, type Server, type ServingState } from "../services/serving/serving.ts";
+import {
+  distinctGroups,
+  eachGroupOf,
+  remainingOf,
+  type VisitedState,
+  type VisitorGroup,
+} from "../services/serving/visitors.ts";
 import type { Mark } from "../services/store/stored-form.ts";
 import type { Unserved } from "./answers.ts";
 import { hostsOf } from "./conflicts.ts";
@@ -36,6 +43,7 @@ export interface Edit {
   readonly wanted: Version;
   readonly catalog: CatalogView;
   readonly splits: Splits;
+  readonly visitors: Pick<VisitedState, "sick" | "filtersOf" | "allowsLastResorts">;
   readonly remembered: readonly Mark[];
   /** The time of the last apply. */
   readonly appliedAt: Millis;
@@ -46,7 +54,7 @@ export interface Edit {
 
 export interface Judgement {
   readonly risks: Risk[];
-  /** The risks of working services that no site uses. They have no hosts, and never cause a refusal. */
+  /** The risks of working services that no site uses, and of filters in use. They have no hosts, and never cause a refusal. */
   readonly otherRisks: Risk[];
   readonly revived: Revived[];
   readonly droppedHosts: string[];
@@ -99,24 +107,41 @@ export function judge(edit: Edit): Judgement {
   const fallback = marks.length > 0 ? revivedIn(catalogWith(catalog, wanted.records, "critical")) : [];
   const working = flows.filter(({ from }) => isServed(now.get(from) ?? []));
   const targets = activesOf(wanted.declaration, next, inherited, "target");
+  const { namespace } = wanted.declaration;
+  const current = stateOf(edit, "present", catalog, oldActives);
+  const future = stateOf(edit, "wanted", next, actives);
+  const doubtOf = (service: string, was: VisitorGroup, will: VisitorGroup): ReturnType<typeof doubtAbout> =>
+    doubtAbout(will.allowed, remainingOf(was, will), targets.get(service), catalog, changesHost(edit, service));
+  const unfiltered = (state: VisitedState, service: string): VisitorGroup =>
+    eachGroupOf({ ...state, filtersOf: () => [] }, namespace, service)[0] as VisitorGroup;
   const risks = [...Map.groupBy(working, ({ to }) => to)].flatMap(([service, inflows]): Risk[] => {
     if (service === undefined) return [];
-    const doubt = doubtAbout(after.get(service) ?? [], targets.get(service), catalog, changesHost(edit, service));
+    const [best] = inflows.map(({ from }) => unfiltered(current, from)).sort((a, b) => b.able.length - a.able.length);
+    const doubt = doubtOf(service, best as VisitorGroup, unfiltered(future, service));
     const others = fallback.filter((each) => each.service === service && !isRevived(each.cluster_id));
     return doubt ? [{ service, hosts: hostsIn(inflows), ...doubt, fallback: others }] : [];
   });
   const ofSites = new Set(flows.map(({ to }) => to));
   // A declared cluster replaces the registered one with its id, whose services the file may not name.
   const replaced = wanted.records.flatMap(({ clusterId }) => catalog.cluster(clusterId)?.record.services ?? []);
-  const unnamed = [...new Set(replaced.map(({ name }) => name))].filter((name) => !now.has(name));
-  const unnamedIn = (view: Catalog): Outlook =>
-    outlookOf({ catalog: view, splits: edit.splits, activeOf: () => undefined }, wanted.declaration.namespace, unnamed);
-  const remaining = new Map([...after, ...unnamedIn(next)]);
-  const otherRisks = [...now, ...unnamedIn(catalog)].flatMap(([service, servers]): Risk[] => {
-    if (ofSites.has(service) || !isServed(servers)) return [];
-    const left = remaining.get(service) ?? [];
-    const doubt = doubtAbout(left, targets.get(service), catalog, changesHost(edit, service));
-    return doubt ? [{ service, hosts: [], ...doubt, ...(left.length === 0 && { reasons: [] }), fallback: [] }] : [];
+  const otherRisks = [...new Set([...now.keys(), ...replaced.map(({ name }) => name)])].flatMap((service) => {
+    const later = eachGroupOf(future, namespace, service);
+    const doubted = eachGroupOf(current, namespace, service).flatMap((was, i) => {
+      const will = later[i] as VisitorGroup;
+      const doubt = isServed(was.allowed) && !(i === 0 && ofSites.has(service)) && doubtOf(service, was, will);
+      // The reasons of the other clusters say nothing to visitors who may not use them.
+      const hasReasons = i === 0 ? will.allowed.length > 0 : will.allowed.some(({ hold }) => hold === null);
+      return doubt ? { was, doubt: hasReasons ? doubt : { ...doubt, reasons: [] } } : [];
+    });
+    return distinctGroups(doubted, ({ was }) => was).map(
+      ({ was: { text }, doubt }): Risk => ({
+        service,
+        ...(text && { filter: text }),
+        hosts: [],
+        ...doubt,
+        fallback: [],
+      }),
+    );
   });
   // A site that is down for a moment, as during a failover, still has its visitors.
   const dropped = flows.filter(({ to }) => to === undefined);
@@ -166,7 +191,13 @@ function predecessorsIn({ records }: Version, flows: readonly Flow[]): (address:
 
 /** It covers the services of both declarations, because routes and `/proxy` reach agents' clusters without one. */
 function outlook(edit: Edit, at: "present" | "wanted", catalog: Catalog, actives: Actives): Outlook {
-  const { present, wanted } = edit;
+  const services = new Set(
+    [edit.wanted, edit.present].flatMap(({ declaration }) => declaration.services.map(({ name }) => name)),
+  );
+  return outlookOf(stateOf(edit, at, catalog, actives), edit[at].declaration.namespace, [...services]);
+}
+
+function stateOf(edit: Edit, at: "present" | "wanted", catalog: Catalog, actives: Actives): VisitedState {
   const { namespace, sites } = edit[at].declaration;
   const splits = { ...edit.splits };
   // DNS records follow no canary.
@@ -174,11 +205,7 @@ function outlook(edit: Edit, at: "present" | "wanted", catalog: Catalog, actives
     const key = service && delivery === "dns" && splitKey({ namespace, service });
     if (key && splits[key]?.[0]?.canary) delete splits[key];
   }
-  const services = new Set(
-    [wanted, present].flatMap(({ declaration }) => declaration.services.map(({ name }) => name)),
-  );
-  const state: ServingState = { catalog, splits, activeOf: (_, service) => actives.get(service) };
-  return outlookOf(state, namespace, [...services]);
+  return { ...edit.visitors, catalog, splits, activeOf: (_, service) => actives.get(service) };
 }
 
 /** `end` selects the old or the new cluster of a change. A service without a decision gets its first candidate. */
@@ -252,6 +279,7 @@ function changesHost({ present, wanted }: Edit, service: string): boolean {
 /** Returns null if a cluster that is meant to serve is known to work. */
 function doubtAbout(
   servers: readonly Server[],
+  remaining: readonly Server[],
   active: ClusterId | null | undefined,
   catalog: CatalogView,
   hasNewHost: boolean,
@@ -263,10 +291,17 @@ function doubtAbout(
       : [],
   );
   const known = meant.filter(({ cluster }) => !untried.includes(cluster.record));
-  if (known.some(({ serves, isHealthy }) => serves || isHealthy)) return null;
+  // The target of a change that is under way is still a standby.
+  const counted = new Set(remaining);
+  if (known.some((each) => counted.has(each) || (each.hold === "standby" && each.isHealthy))) return null;
   const none = active ? `its active cluster ${active} would be removed, so promote another first` : "it has no cluster";
-  const reasons = known.map(({ id, cluster }) => `${id}: ${cluster.record.reason}`);
+  const reasons = known.map((each) => `${each.id}: ${reasonOf(each)}`);
   return { untried, reasons: meant.length > 0 ? reasons : [none] };
+}
+
+function reasonOf({ cluster, isHealthy, isEligible, isWithheld }: Server): string {
+  if (isHealthy && isWithheld) return "its version gets no clients";
+  return isHealthy && isEligible ? "it fails its visitors" : cluster.record.reason;
 }
 
 /** The dropped hosts in whose place a similar one appears. */

@@ -10,6 +10,11 @@ export function serviceName({ namespace, service }: NamedService): string {
   return namespace === DEFAULT_NAMESPACE ? service : `${namespace}/${service}`;
 }
 
-export function noClusterText(service: NamedService): string {
-  return `${serviceName(service)}: no healthy cluster would be left`;
+/** `filter` is such as `jurisdiction eu`, or empty for all clients. */
+export function noClusterText(service: NamedService, filter = ""): string {
+  return `${serviceName(service)}: no healthy cluster would be left${forVisitorsWith(filter)}`;
+}
+
+export function forVisitorsWith(filter = ""): string {
+  return filter && ` for visitors with ${filter}`;
 }

@@ -9,7 +9,7 @@ import type { Definitions } from "../base/telemetry/metric-catalog/index.ts";
 import type { Metrics } from "../base/telemetry/metrics.ts";
 import type { ClusterId, HubId, HubIdentity, Millis } from "../base/types.ts";
 import type { FeatureRecord, RecordChange, RecordKind } from "../base/wire/record-kind.ts";
-import type { Registry } from "../catalog/registry/index.ts";
+import type { Filtered, Registry } from "../catalog/registry/index.ts";
 import type { Links } from "../protocols/links/index.ts";
 import type { Membership } from "../protocols/membership/index.ts";
 import type { Agreement } from "./agreement.ts";
@@ -129,6 +129,8 @@ interface Hooks<View, Body extends FeatureRecord> {
   splits?(hub: View): Splits;
   /** The clusters of a service that get no clients, and therefore cannot replace one that goes into maintenance. */
   withheld?(hub: View, namespace: string, service: string): readonly ClusterId[];
+  /** The clusters that each filter of a service's visitors may get. A window must leave one of them. */
+  filtered?(hub: View, ...name: Parameters<Filtered>): ReturnType<Filtered>;
   prepareCheck?(hub: View, check: Check): Check;
   /** Adds fields to every update of an edge's mirror. */
   describeCatalog?(hub: View): Partial<CatalogUpdate>;

@@ -5,6 +5,7 @@ import type { Announcement } from "../base/machine/announcement.ts";
 import type { Check, Context, Notice, ReplyContext } from "../base/machine/outbox.ts";
 import { type ClusterId, invariant, type Millis } from "../base/types.ts";
 import type { RecordChange } from "../base/wire/record-kind.ts";
+import type { Filtered } from "../catalog/registry/index.ts";
 import type { HubOptions } from "./contract.ts";
 import { hearsOtherRegions } from "./cut-off.ts";
 import type { AnyFeature, FeatureEvent, Host, States } from "./feature.ts";
@@ -80,6 +81,9 @@ export class RunningFeatures {
   withheld(namespace: string, service: string): ClusterId[] {
     return this.#all.flatMap((feature) => feature.withheld?.(this.view, namespace, service) ?? []);
   }
+
+  readonly filtered: Filtered = (...name) =>
+    this.#all.flatMap((feature) => feature.filtered?.(this.view, ...name) ?? []);
 
   readonly prepareCheck = (check: Check): Check =>
     this.#all.reduce((prepared, feature) => feature.prepareCheck?.(this.view, prepared) ?? prepared, check);

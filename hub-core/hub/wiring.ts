@@ -86,6 +86,7 @@ export function openRegistry(hub: Hub, { options, records, random, instance }: S
     records,
     recordChanged: (change) => hub.features.recordChanged(change),
     withheld: (namespace, service) => hub.features.withheld(namespace, service),
+    filtered: (namespace, service) => hub.features.filtered(namespace, service),
     relay: (...sent) => hub.lean.relay(...sent),
     isStorageFull: () => hub.storage.shortage !== null,
     replica: identity.replica,

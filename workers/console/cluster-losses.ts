@@ -9,7 +9,7 @@ type Leaving = Offering & Pick<Cluster, "state" | "reason">;
 const nothing = (): undefined => undefined;
 
 const READS: Reads = {
-  page: (filter) => answer(api.clusters.$get({ query: { ...filter, limit: "20" } })).catch(nothing),
+  page: (query) => answer(api.clusters.$get({ query })).catch(nothing),
   async readiness(hub, cluster) {
     const use = await answer(hubApi(hub).api.traffic.use.$get({ query: { cluster, hubs: "own" } }));
     return use.views.find((view) => view.readiness)?.readiness;

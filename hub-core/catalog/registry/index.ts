@@ -6,6 +6,7 @@ export { windowsOf } from "./model/windows.ts";
 export type { DeclaredSet } from "./owned/declared-clusters.ts";
 export { definedInExtension, definitionOf } from "./owned/definition.ts";
 export { footprintOf } from "./owned/footprint.ts";
+export type { Filtered } from "./owned/maintenance-safety.ts";
 export type { Readiness } from "./owned/owned-cluster.ts";
 export { type ClusterRegistration, recordOf } from "./owned/registration.ts";
 export { type LastRun, readLastRun, storeLastRun } from "./records/last-run.ts";

@@ -47,16 +47,16 @@ interface Asker {
   readonly active: ClusterId | null | undefined;
   /** Null if the asker will ask again for more clusters, so that an ejected one is not yet needed. */
   readonly canUse: ((row: number) => boolean) | null;
-  /** A withheld cluster replaces none that is in a window. The caller removes it. */
-  readonly isWithheld?: (row: number) => boolean;
+  /** A cluster that the asker never gets, such as a withheld one, replaces none in a window. The caller removes it. */
+  readonly replacesNone?: (row: number) => boolean;
 }
 
 /** Returns a verdict for each row. Usually that is the service's own `stateRule`, which the caller must not change. */
-export function admit(service: Service, { active, canUse, isWithheld }: Asker, now: Millis): Uint8Array {
+export function admit(service: Service, { active, canUse, replacesNone }: Asker, now: Millis): Uint8Array {
   const { candidates, stateRule: stored } = service;
   const decide = (states: Uint8Array): Uint8Array =>
     active === undefined
-      ? applyWindows(states, service, now, isWithheld)
+      ? applyWindows(states, service, now, replacesNone)
       : keepOnlyActive(states, candidates, active, now);
   const states = decide(stored);
   if (!canUse || states.some((rule, row) => rule === ELIGIBLE && canUse(row))) return states;
@@ -102,11 +102,11 @@ function applyWindows(
   given: Uint8Array,
   { candidates, windowed }: Service,
   now: Millis,
-  isWithheld: Asker["isWithheld"],
+  replacesNone: Asker["replacesNone"],
 ): Uint8Array {
   if (windowed.length === 0) return given;
   const others = candidates.filter(
-    (each, row) => !isWithheld?.(row) && !isWindowOpen(each.cluster.record, now) && lastingRule(each) === ELIGIBLE,
+    (each, row) => !replacesNone?.(row) && !isWindowOpen(each.cluster.record, now) && lastingRule(each) === ELIGIBLE,
   );
   // A cluster that no hub checks may have died with its region, so it does not replace one that is known to work.
   const hasChecked = others.some(({ cluster }) => cluster.vouched);

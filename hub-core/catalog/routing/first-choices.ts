@@ -17,6 +17,8 @@ interface Clients {
   readonly now: Millis | null;
   /** True if the clients ask for a version or tags, so that no split assigns them a side. */
   readonly areSelective?: boolean;
+  /** True for visits that try last resorts. They get a cluster in its window if no other one fits. */
+  readonly areVisitors?: boolean;
   readonly canUse?: (row: number) => boolean;
   /** Whether the cluster is what the clients ask for, in whatever state it is. */
   readonly fits?: (row: number) => boolean;
@@ -33,7 +35,9 @@ export function findObstacles(candidates: Candidate[], clients: Clients): (Obsta
   const releases = candidates.map(({ offered }) => offered);
   const withheld = active === undefined && arms.length > 0 ? findWithheld(arms, releases, fits) : [];
   const usable = candidates.map((_, row) => !withheld[row] && canUse(row));
-  const asker = { active, canUse: (row: number) => usable[row] === true, isWithheld: (row: number) => !!withheld[row] };
+  const replacesNone = (row: number): boolean =>
+    !!withheld[row] || (clients.areVisitors === true && fits?.(row) === false);
+  const asker = { active, canUse: (row: number) => usable[row] === true, replacesNone };
   const states = admit(service, asker, now ?? -Infinity);
   const eligible = candidates.filter((_, row) => usable[row] && states[row] === ELIGIBLE);
   const obstacles = new Map<Candidate, Obstacle | null>(eligible.map((each) => [each, "split"]));

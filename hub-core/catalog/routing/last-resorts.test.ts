@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Arm } from "../../base/config/hub-config.ts";
+import { NO_EXTENSION } from "../../base/wire/catalog.ts";
 import type { RouteQuestion } from "./question.ts";
 import { onItsSide } from "./splits.ts";
 import { type ClusterSpec, clusterView, MemoryCatalog } from "./testing/memory-catalog.ts";
@@ -87,4 +88,15 @@ describe("ROUTE-96: last resorts", () => {
     expect(new Set(usual).size).toBe(3);
     expect(asked.map((each) => after.named(each, arms))).toEqual(usual);
   });
+});
+
+test("ROUTE-9: a visit gets the cluster in a window if no other fits its filter, and a route does not", () => {
+  const eu = { jurisdiction: "eu" };
+  const a = { record: { ...eu, ...WINDOW, extension: { ...NO_EXTENSION, allowsLastResort: true } } };
+  const { named } = routerOf({ a, b: failing({ record: eu }), c: {} });
+  expect([named(eu), named({ ...VISIT, ...eu }), named(eu), named(VISIT)]).toEqual(["", "a", "", "c"]);
+  expect(named({ ...VISIT, exclude: ["b", "c"] })).toBe("");
+  expect(routerOf({ a, b: { record: eu } }).named({ ...VISIT, ...eu })).toBe("b");
+  const absolute = { record: { ...a.record, extension: { ...NO_EXTENSION, allowsLastResort: false } } };
+  expect(routerOf({ a: absolute, c: {} }).named({ ...VISIT, ...eu })).toBe("");
 });

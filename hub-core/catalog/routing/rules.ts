@@ -13,7 +13,7 @@ import { isOn, isOnTrial, isWhole, type Side, sidesOf, type WithheldBy } from ".
 import { findWithheld, ruleOf } from "./withheld.ts";
 
 export type Constraints = Filters &
-  Pick<RouteQuestion, "namespace" | "exclude" | "failed" | "side" | "active" | "lastResorts">;
+  Pick<RouteQuestion, "namespace" | "exclude" | "failed" | "side" | "active" | "lastResorts" | "orLastResorts">;
 
 const SPLIT = verdict("split");
 
@@ -47,8 +47,12 @@ export function evaluateRules(table: CandidateTable, constraints: Constraints, n
   const canUse = (row: number): boolean => byTraits[traitsOf[row] as number] === ELIGIBLE && !excluded.has(row);
   // The router asks again for the whole split, so another side comes before an ejected cluster.
   const isLast = table.strained.size > 0 && (!side || isWhole(side));
-  const isWithheld = (row: number): boolean => !!withheld[traitsOf[row] as number];
-  const usual = admit(table, { active, canUse: isLast ? canUse : null, isWithheld }, now);
+  // Only a visit reaches a cluster in its window by means of a filter.
+  const isVisit = table.windowed.length > 0 && (constraints.orLastResorts || constraints.lastResorts);
+  const unfit = isVisit ? applyFilters(traits, namedBy(constraints)) : [];
+  const replacesNone = (row: number): boolean =>
+    !!(withheld[traitsOf[row] as number] ?? unfit[traitsOf[row] as number]);
+  const usual = admit(table, { active, canUse: isLast ? canUse : null, replacesNone }, now);
   const admitted = constraints.lastResorts ? withLastResorts(usual, table, constraints, now) : usual;
   const byState = excluded.size === 0 ? admitted : admitted.slice();
   for (const row of excluded) byState[row] ||= verdict("excluded");
@@ -85,8 +89,9 @@ export function removedBy(table: CandidateTable, { byTraits, byState }: Verdicts
 
 /** Cache key for the rule results. */
 export function constraintsKey(constraints: Constraints): string {
-  const { namespace, exclude, failed = [], side, active, lastResorts = "" } = constraints;
-  const filters = lastResorts + filtersKey(constraints);
+  const { namespace, exclude, failed = [], side, active, lastResorts, orLastResorts } = constraints;
+  const named = filtersKey(constraints);
+  const filters = (lastResorts ?? (orLastResorts && named ? "visit" : "")) + named;
   const key = filters ? `${namespace ?? ""} ${filters}` : (namespace ?? "");
   if (!side && exclude.length === 0 && active === undefined) return key;
   return JSON.stringify([key, exclude.toSorted(), failed.toSorted(), side, active === undefined ? [] : [active]]);

@@ -75,11 +75,11 @@ export class ServiceClusters {
   }
 
   /** Leaves out the clusters that the filter does not allow. */
-  serversFor(filter: VisitorFilter): Server[] {
+  serversFor(filter: VisitorFilter, mayResort = true): Server[] {
     const arms = this.#arms;
     const active = this.#active;
     const wishes = this.#wishesOf(filter);
-    const obstacles = findObstacles(this.#candidates, { arms, active, now: null, ...wishes });
+    const obstacles = findObstacles(this.#candidates, { arms, active, now: null, areVisitors: mayResort, ...wishes });
     return this.#candidates.flatMap(({ cluster, offered }, row) => {
       if (!wishes.canUse(row)) return [];
       const id = cluster.record.clusterId;

@@ -31,6 +31,8 @@ export interface VisitorGroup {
   readonly failedAt: Millis;
   /** The copies that the filter allows, in any state. */
   readonly allowed: readonly Server[];
+  /** Those of them that are neither withheld from these visitors, nor ejected or found failing. */
+  readonly trusted: readonly Server[];
   /** The copies that get these visitors, now or as soon as better ones fail, and against which nothing is known. */
   readonly able: readonly Server[];
   /** The copies that are tried when no other is left. They fail only a hub's check, or serve in spite of a window. */
@@ -56,7 +58,7 @@ export function eachGroupOf(state: VisitedState, namespace: string, service: str
   const mayResort = state.allowsLastResorts(namespace, service) && state.activeOf(namespace, service) === undefined;
   const sick = state.sick.filter((each) => each.service === service);
   const groupOf = ({ filter, failedAt }: FilterInUse, hasVisitors: boolean): VisitorGroup => {
-    const allowed = clusters.serversFor(filter);
+    const allowed = clusters.serversFor(filter, mayResort);
     const trusted = allowed.filter(
       (each) => !each.isWithheld && !each.isEjected && !isSick(each.cluster, service, sick),
     );
@@ -67,6 +69,7 @@ export function eachGroupOf(state: VisitedState, namespace: string, service: str
       hasVisitors,
       failedAt,
       allowed,
+      trusted,
       able: trusted.filter((each) => each.isEligible && !isInWindow(each)),
       lastResorts: trusted.filter((each) =>
         each.isEligible ? isInWindow(each) : mayResort && each.hold !== "stopped" && isLastResort(each),
@@ -85,6 +88,21 @@ export function takeoversOf(groups: readonly VisitorGroup[], id: ClusterId): Ser
   // A cluster that no known filter allows has visitors of whom too little is known.
   const copies = (own.length > 0 ? own : groups.slice(0, 1)).flatMap((each) => [...each.able, ...each.lastResorts]);
   return [...new Map(copies.map((each) => [each.id, each])).values()];
+}
+
+/** The copies that count after a change. Visitors who have no able copy before it can still lose the ones they are sent to. */
+export function remainingOf(before: VisitorGroup, after: VisitorGroup): readonly Server[] {
+  return before.able.length > 0 ? after.able : after.allowed.filter(({ isEligible }) => isEligible);
+}
+
+/** Leaves out the groups that allow the same copies as an earlier one, because a message about them adds nothing. */
+export function distinctGroups<T>(items: readonly T[], groupOf: (item: T) => VisitorGroup): T[] {
+  const alike = Map.groupBy(items, (item) =>
+    groupOf(item)
+      .allowed.map(({ id }) => id)
+      .join(),
+  );
+  return [...alike.values()].flatMap((each) => each.slice(0, 1));
 }
 
 /** Whether every endpoint of the cluster that passes its checks is sick. */

@@ -78,7 +78,7 @@ export class FiltersInUse {
     if (!uses) return [];
     const inUse = this.#alike([...uses.values()], now).filter(({ isInUse }) => isInUse);
     const listed = ranked(inUse).slice(0, MAX_OF_SERVICE);
-    return listed.some(isFiltered) ? listed : [];
+    return listed.some(isFiltered) ? listed.map(({ filter, failedAt }) => ({ filter, failedAt })) : [];
   }
 
   count(reports: readonly FilterReport[], now: Millis): void {

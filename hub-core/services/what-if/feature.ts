@@ -1,7 +1,8 @@
 import type { Feature, Host, States } from "../../hub/feature.ts";
 import { extended } from "../../hub/requests/rules.ts";
 import { completed, holderOfAllWrites, isChanging } from "../active/decision.ts";
-import { type Active, policyOf } from "./policy.ts";
+import { serviceKey } from "../active/lease.ts";
+import { type Active, policyOf, type Visitors } from "./policy.ts";
 import { WATCH_RECORDS, type WatchRecord } from "./records.ts";
 import type { HubUsage } from "./usage.ts";
 import { LossWatch } from "./watch.ts";
@@ -12,16 +13,22 @@ declare module "../../base/machine/feature-types.ts" {
       state: LossWatch;
       record: WatchRecord;
       /** The facts besides the catalog that a simulation at an edge needs. */
-      answers: { mirror: { readonly usages?: readonly HubUsage[]; readonly actives?: readonly Active[] } };
+      answers: {
+        mirror: {
+          readonly usages?: readonly HubUsage[];
+          readonly actives?: readonly Active[];
+          readonly visitors?: Visitors;
+        };
+      };
     };
   }
 }
 
-type Needs = "active" | "canaries" | "declarations" | "traffic";
+type Needs = "active" | "canaries" | "declarations" | "passiveHealth" | "traffic";
 
 export const lossWatch: Feature<"lossWatch", Needs> = {
   name: "lossWatch",
-  needs: ["active", "canaries", "declarations", "traffic"],
+  needs: ["active", "canaries", "declarations", "passiveHealth", "traffic"],
   records: WATCH_RECORDS,
   open,
   review: (hub, ctx) => hub.lossWatch.review(ctx),
@@ -31,7 +38,11 @@ export const lossWatch: Feature<"lossWatch", Needs> = {
     mirror: {
       answer: (hub, request, next) =>
         request.forSimulation
-          ? extended(next(request), () => ({ usages: hub.lossWatch.usages, actives: activesOf(hub) }))
+          ? extended(next(request), () => ({
+              usages: hub.lossWatch.usages,
+              actives: activesOf(hub),
+              visitors: { filters: filtersOf(hub), sick: hub.passiveHealth.sick },
+            }))
           : next(request),
     },
   },
@@ -44,7 +55,8 @@ function open(hub: Host & States<Needs>): LossWatch {
     self,
     catalog: registry.catalog,
     config: config.registry,
-    policy: () => policyOf(hub.canaries.splits, activesOf(hub)),
+    // An incident reports a sick endpoint, so it causes no notice of a weak spot.
+    policy: () => policyOf(hub.canaries.splits, activesOf(hub), { filters: filtersOf(hub), sick: [] }),
     closed: () => hub.declarations.closed,
     isSynced: (now) => hub.catchUp.done(now),
     publish: (record, ctx) => registry.publishRecord(record, ctx),
@@ -52,6 +64,12 @@ function open(hub: Host & States<Needs>): LossWatch {
   });
   hub.traffic.ledger.listeners.push((rows, _, now) => opened.counted(rows, now));
   return opened;
+}
+
+function filtersOf({ traffic: { filters }, now }: Pick<Host, "now"> & States<"traffic">): Visitors["filters"] {
+  return Object.fromEntries(
+    filters.services().map((name) => [serviceKey(name), filters.of(name.namespace, name.service, now)]),
+  );
 }
 
 /** A change that is under way counts as done. */

@@ -1,18 +1,19 @@
 /** Asks what the loss of each cluster and each region would do to each service. */
 
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
-import { serviceName } from "../../base/service-name.ts";
+import { forVisitorsWith, serviceName } from "../../base/service-name.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { packedCluster } from "../../base/wire/catalog.ts";
 import { namesAt, positionsOf } from "../../base/wire/causes.ts";
 import { armsOf } from "../../catalog/routing/index.ts";
 import { OVERFLOW_UP_TO } from "../../catalog/view/fullness.ts";
 import { serviceKey } from "../active/lease.ts";
-import { type Server, serversOf } from "../serving/serving.ts";
+import type { Server } from "../serving/serving.ts";
+import { groupsOf, type VisitorGroup } from "../serving/visitors.ts";
 import { CatalogCopy } from "./copy.ts";
 import { flow, hidesLoad, offerKey } from "./flow.ts";
 import { MOST_EFFORT, Pace, READING, totalEffort } from "./pace.ts";
-import { type Policy, policyOf } from "./policy.ts";
+import { type Policy, policyOf, stateIn } from "./policy.ts";
 import { type ClientGroup, clientGroupsOf, presentTraffic } from "./traffic.ts";
 import { type HubUsage, Usages } from "./usage.ts";
 import type { Present } from "./what-if.ts";
@@ -43,11 +44,16 @@ export interface Subject {
   readonly clusters: readonly ClusterView[];
 }
 
-export interface LossVerdict {
+export interface Margin {
   /** 2 if a cluster is left after the loss of any region, 1 if only after the loss of any cluster, and otherwise 0. */
   readonly spare: number;
   /** The smallest loss that leaves no cluster. */
   readonly stranding: WeakSpot | null;
+}
+
+export interface LossVerdict extends Margin {
+  /** The margins of the filters in use that allow only some of the clusters, by the filter's text. */
+  readonly filtered: ReadonlyMap<string, Margin>;
   /** The loss that leads to the highest load, if that is above the threshold. */
   readonly overload: WeakSpot | null | "unsimulated";
 }
@@ -58,6 +64,8 @@ interface Loss extends Pick<WeakSpot, "loss"> {
 
 /** Only this many of a service's busiest regions and of its busiest clusters are simulated. */
 const MOST_LOSSES = 10;
+/** Only this many of a service's filters are judged. Those that allow the fewest clusters come first. */
+const MOST_FILTERS = 8;
 const MOST_LISTED = 1_000;
 
 /** One pass over the services. It yields every few milliseconds, and its simulations share one budget. */
@@ -94,25 +102,22 @@ export class Losses {
     // A standby counts, because it can be promoted. A former primary cannot.
     const former = this.#present.policy.actives.get(serviceKey(subject))?.former_primaries ?? [];
     const state = {
+      ...stateIn(this.#present.catalog, this.#present.policy),
       catalog: { clustersOffering: () => clusters },
-      splits: this.#present.policy.splits,
       activeOf: () => undefined,
     };
-    const ready = serversOf(state, subject.namespace, subject.service).filter(
-      (one) => one.isHealthy && one.cluster.vouched,
+    const [all, ...others] = groupsOf(state, subject.namespace, subject.service) as [VisitorGroup, ...VisitorGroup[]];
+    yield* this.#pace.did(READING * clusters.length * others.length);
+    const { serving, regions, losses, spare, stranding } = marginOf(subject, all, former);
+    const narrower = others.filter(({ allowed }) => allowed.length > 0 && allowed.length < clusters.length);
+    const filtered = new Map(
+      narrower.slice(0, MOST_FILTERS).map((group) => {
+        const { spare, stranding } = marginOf(subject, group, former);
+        return [group.text, { spare, stranding }];
+      }),
     );
-    const serving = ready
-      .filter(({ id, hold, isWithheld }) => hold !== "stopped" && !isWithheld && !former.includes(id))
-      .map(({ cluster }) => cluster);
-    const regions = Map.groupBy(serving, ({ record }) => record.region);
-    const spare = regions.size > 1 ? 2 : Number(serving.length > 1);
-    const losses: Loss[] = [
-      ...[...regions].map(([name, lost]) => ({ loss: { kind: "region", name }, lost }) as const),
-      ...serving.map((one) => ({ loss: { kind: "cluster", name: one.record.clusterId }, lost: [one] }) as const),
-    ];
-    const total = losses.findLast(({ lost }) => lost.length === serving.length);
-    const stranding = total ? spotOf(subject, total, remainderText(ready, former, total)) : null;
-    if (serving.every((cluster) => capacityOf(cluster) === Infinity)) return { spare, stranding, overload: null };
+    if (serving.every((cluster) => capacityOf(cluster) === Infinity))
+      return { spare, stranding, filtered, overload: null };
     // The loss of a region with one cluster is the loss of that cluster.
     const isAlone = ({ record }: ClusterView): boolean => regions.get(record.region)?.length === 1;
     const partial = losses.filter(
@@ -120,7 +125,7 @@ export class Losses {
     );
     const overload = yield* this.#overload(subject, clusters, serving, partial, threshold);
     this.#copy.hold([]);
-    return { spare, stranding, overload };
+    return { spare, stranding, filtered, overload };
   }
 
   *#overload(
@@ -182,14 +187,40 @@ export function* weakSpots(
   for (const name of [...present.catalog.services()].sort()) {
     for (const subject of losses.subjects(name)) {
       if (!isAsked(subject)) continue;
-      const { stranding, overload } = yield* losses.judge(subject);
-      if (stranding && (hasRegions || stranding.loss.kind === "cluster")) found.push(stranding);
+      const { filtered, overload, ...all } = yield* losses.judge(subject);
+      for (const { stranding, spare } of [all, ...filtered.values()]) {
+        const isNew = stranding === all.stranding || spare < all.spare;
+        if (stranding && isNew && (hasRegions || stranding.loss.kind === "cluster")) found.push(stranding);
+      }
       if (overload === "unsimulated") unsimulated += 1;
       else if (overload) found.push(overload);
     }
   }
   found.sort((a, b) => (b.overloaded?.load ?? 0) - (a.overloaded?.load ?? 0));
   return { weak_spots: found.slice(0, MOST_LISTED), total: found.length, unsimulated };
+}
+
+function marginOf(
+  subject: Subject,
+  { allowed, able, text }: VisitorGroup,
+  former: readonly ClusterId[],
+): Margin & { serving: ClusterView[]; regions: ReadonlyMap<string, readonly ClusterView[]>; losses: Loss[] } {
+  const serving = able
+    .filter(({ id, hold, cluster }) => cluster.vouched && hold !== "stopped" && !former.includes(id))
+    .map(({ cluster }) => cluster);
+  const regions = Map.groupBy(serving, ({ record }) => record.region);
+  const spare = regions.size > 1 ? 2 : Number(serving.length > 1);
+  const losses: Loss[] = [
+    ...[...regions].map(([name, lost]) => ({ loss: { kind: "region", name }, lost }) as const),
+    ...serving.map((one) => ({ loss: { kind: "cluster", name: one.record.clusterId }, lost: [one] }) as const),
+  ];
+  const total = losses.findLast(({ lost }) => lost.length === serving.length);
+  const held = allowed.filter(
+    ({ id, isHealthy, isWithheld, hold, cluster }) =>
+      isHealthy && cluster.vouched && (isWithheld || hold === "stopped" || former.includes(id)),
+  );
+  const stranding = total ? spotOf(subject, total, remainderText(held, former, total) + forVisitorsWith(text)) : null;
+  return { serving, regions, losses, spare, stranding };
 }
 
 /**
@@ -228,9 +259,9 @@ function spotOf(
   return { namespace, service, loss, overloaded, message };
 }
 
-/** Describes what remains of `healthy` after a loss of all clusters that serve. */
-function remainderText(healthy: readonly Server[], former: readonly string[], { loss }: Loss): string {
-  const left = healthy.filter(({ id, cluster }) => loss.name !== (loss.kind === "region" ? cluster.record.region : id));
+/** Describes what remains of the healthy clusters that are `held` back, after a loss of all clusters that serve. */
+function remainderText(held: readonly Server[], former: readonly string[], { loss }: Loss): string {
+  const left = held.filter(({ id, cluster }) => loss.name !== (loss.kind === "region" ? cluster.record.region : id));
   if (left.some(({ id }) => former.includes(id))) return "only a former primary is left (see mpreg services readmit)";
   if (left.length === 0) return "no other cluster is left";
   return `only ${left.every(({ hold }) => hold === "stopped") ? "a stopped version" : "a version without a share"} is left`;

@@ -1,4 +1,4 @@
-/** The rules outside the catalog that decide where clients go: splits, and the active clusters of services. */
+/** The rules outside the catalog that decide where clients go: splits, the active clusters of services, and visitors' filters. */
 
 import type { Splits } from "../../base/config/index.ts";
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
@@ -8,6 +8,8 @@ import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts
 import type { ActiveService } from "../active/answers.ts";
 import { type ServiceName, serviceKey } from "../active/lease.ts";
 import { type Server, serversOf } from "../serving/serving.ts";
+import type { FilterInUse } from "../serving/visitor-filter.ts";
+import type { Condemned, VisitedState } from "../serving/visitors.ts";
 import type { CatalogCopy } from "./copy.ts";
 import type { ClientGroup } from "./traffic.ts";
 
@@ -24,20 +26,40 @@ export interface Policy {
   readonly splits: Splits;
   /** By `serviceKey`. */
   readonly actives: ReadonlyMap<string, Active>;
+  readonly visitors: Visitors;
 }
 
-export function policyOf(splits: Splits, actives: readonly Active[]): Policy {
-  return { splits, actives: new Map(actives.map((active) => [serviceKey(active), active])) };
+/** The hubs' knowledge of visitors, in a form that can be sent to an edge. */
+export interface Visitors {
+  /** By `serviceKey`. */
+  readonly filters: Readonly<Record<string, readonly FilterInUse[]>>;
+  readonly sick: readonly Condemned[];
+}
+
+const NO_VISITORS: Visitors = { filters: {}, sick: [] };
+
+export function policyOf(splits: Splits, actives: readonly Active[], visitors = NO_VISITORS): Policy {
+  return { splits, visitors, actives: new Map(actives.map((active) => [serviceKey(active), active])) };
 }
 
 /** The clusters of a service, once the hubs have reacted to the state of the catalog. */
-export function serversIn(catalog: CatalogView, { splits, actives }: Policy, name: ServiceName): Server[] {
-  const active = actives.get(serviceKey(name));
-  return serversOf(
-    { catalog, splits, activeOf: () => active && activeIn(catalog, active) },
-    name.namespace,
-    name.service,
-  );
+export function serversIn(catalog: CatalogView, policy: Policy, name: ServiceName): Server[] {
+  return serversOf(stateIn(catalog, policy), name.namespace, name.service);
+}
+
+export function stateIn(catalog: CatalogView, { splits, actives, visitors }: Policy): VisitedState {
+  return {
+    catalog,
+    splits,
+    activeOf(namespace, service) {
+      const active = actives.get(serviceKey({ namespace, service }));
+      return active && activeIn(catalog, active);
+    },
+    sick: visitors.sick,
+    filtersOf: (namespace, service) => visitors.filters[serviceKey({ namespace, service })] ?? [],
+    // A change must not look safe because of a last resort.
+    allowsLastResorts: () => false,
+  };
 }
 
 function activeIn(view: CatalogView, active: Active): ClusterId | null {

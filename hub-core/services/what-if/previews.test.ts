@@ -1,8 +1,10 @@
 import { expect, test } from "vitest";
 import { largestCitiesOf } from "../../base/config/index.ts";
+import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import { hash32, Random } from "../../base/random.ts";
 import type { SeriesPart } from "../traffic/parts.ts";
 import { type Present, type Supposition, visitorsOf, weakSpots, whatIf } from "./index.ts";
+import { policyOf, type Visitors } from "./policy.ts";
 import { at, finished, PLACES, type Place, presentOf } from "./scenes.test-helper.ts";
 
 const DECLARED = { declaredIn: 1 };
@@ -248,4 +250,31 @@ test("WHATIF-5: a pass over a large catalog yields, and says which services were
   const { value, pauses } = finished(weakSpots(presentOf([...crowd, ...lonely]), [], () => true));
   expect(value).toMatchObject({ weak_spots: { length: 1_000 }, total: 1_200, unsimulated: 1 });
   expect(pauses).toBeGreaterThan(0);
+});
+
+const inEu = (place: Place): ClusterView => at(place, {}, { jurisdiction: "eu" });
+
+function withEuTenants(clusters: readonly ClusterView[], sick: Visitors["sick"] = []): Present {
+  const filters = { "default/web": [{ filter: [{ name: "jurisdiction", values: ["eu"] }], failedAt: 0 }] };
+  return { ...presentOf(clusters), policy: policyOf({}, [], { filters, sick }) };
+}
+
+test("SERVE-5: a preview and a weak spot name the filter whose last copy is at stake", () => {
+  const lost = "web: no healthy cluster would be left";
+  const present = withEuTenants([inEu("london"), inEu("dublin"), at("virginia")]);
+  expect(preview(present, { drain: ["web-london"] }).said).toEqual([]);
+  expect(preview(present, { fail: ["eu-west"] }).said).toEqual([`${lost} for visitors with jurisdiction eu`]);
+  expect(preview(present, { drain: ["eu-west", "us-east"] }).said).toEqual([lost]);
+  expect(said(present)).toEqual([
+    "web would not survive the loss of eu-west: no other cluster is left for visitors with jurisdiction eu",
+  ]);
+});
+
+test("SERVE-5: a copy that fails its visitors is no survivor", () => {
+  const clusters = [inEu("london"), inEu("tokyo")];
+  const sick = [{ clusterId: "web-tokyo", service: "web", url: clusters[1]?.record.endpoints[0]?.url ?? "" }];
+  const present = withEuTenants(clusters, sick);
+  expect(preview(present, { drain: ["web-london"] }).said).toEqual(["web: no healthy cluster would be left"]);
+  expect(preview(present, { drain: ["web-tokyo"] }).said).toEqual([]);
+  expect(said(present)).toEqual(["web would not survive the loss of web-london: no other cluster is left"]);
 });

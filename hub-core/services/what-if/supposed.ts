@@ -78,7 +78,7 @@ export function suppose(view: CatalogCopy, policy: Policy, supposition: Supposit
   const canaries = Object.fromEntries(Object.entries(policy.splits).filter(([, [arm]]) => arm?.canary));
   const splits = supposition.splits ? { ...supposition.splits, ...canaries } : policy.splits;
   const kept = [...policy.actives.values()].filter(({ namespace }) => namespace !== singleActive?.namespace);
-  const changed = policyOf(splits, [...kept, ...(singleActive?.services ?? [])]);
+  const changed = policyOf(splits, [...kept, ...(singleActive?.services ?? [])], policy.visitors);
   return promote ? promoted(view, changed, promote) : answered(changed);
 }
 

@@ -3,10 +3,11 @@ import { noClusterText, serviceName } from "../../base/service-name.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { armsOf, isOn, sidesOf } from "../../catalog/routing/index.ts";
 import { serviceKey } from "../active/lease.ts";
+import { distinctGroups, eachGroupOf, remainingOf, type VisitorGroup } from "../serving/visitors.ts";
 import type { Survey } from "./batches.ts";
 import type { CatalogCopy } from "./copy.ts";
 import { type Flow, offerKey } from "./flow.ts";
-import { type Policy, serversIn } from "./policy.ts";
+import { type Policy, serversIn, stateIn } from "./policy.ts";
 import type { ClientGroup } from "./traffic.ts";
 import type { BeforeAndAfter, Load } from "./what-if.ts";
 import { overloadText, percent } from "./wording.ts";
@@ -34,7 +35,22 @@ interface Side {
 
 export function warningsOf(groups: readonly ClientGroup[], { before, after }: BeforeAndAfter<Side>): Warning[] {
   const known = new Set(faultsOf(groups, before).map(({ message }) => message));
-  return faultsOf(groups, after).filter(({ message }) => !known.has(message));
+  const faults = [...faultsOf(groups, after), ...strandings(groups, { before, after })];
+  return faults.filter(({ message }) => !known.has(message));
+}
+
+/** Names the visitors who would lose their last copy. If all clients would, the filters add nothing. */
+function strandings(groups: readonly ClientGroup[], sides: BeforeAndAfter<Side>): Warning[] {
+  return [...new Map(groups.map((group) => [serviceKey(group), group])).values()].flatMap((name) => {
+    const [before, after] = [sides.before, sides.after].map(({ view, policy }) =>
+      eachGroupOf(stateIn(view, policy), name.namespace, name.service),
+    ) as [VisitorGroup[], VisitorGroup[]];
+    const lost = before.filter(
+      (group, i) => remainingOf(group, group).length > 0 && remainingOf(group, after[i] as VisitorGroup).length === 0,
+    );
+    const named = lost[0]?.text === "" ? lost.slice(0, 1) : distinctGroups(lost, (group) => group);
+    return named.map(({ text }): Warning => ({ code: "no_cluster_left", message: noClusterText(name, text) }));
+  });
 }
 
 /** Adds the overloads to the warnings of all batches. Each batch repeats the one about hubs. */
@@ -53,19 +69,13 @@ function faultsOf(groups: readonly ClientGroup[], side: Side): Warning[] {
   // No fault depends on the clients' place, so one group stands for its service.
   const services = new Map(groups.map((group, i) => [serviceKey(group), [group, i] as const]));
   const ofServices = [...services.values()].flatMap(([group, i]): Warning[] => {
-    if (side.flow.distributions[i]?.shares.length === 0 || hasOnlyEjected(group, side))
+    if (side.flow.distributions[i]?.shares.length === 0)
       return [{ code: "no_cluster_left", message: noClusterText(group) }];
     return side.policy.actives.has(serviceKey(group))
       ? stillActive(group, side)
       : [...splitFaults(group, side), ...smallSides(group, side)];
   });
   return [...ofServices, ...withoutHub(side)];
-}
-
-/** Routes still name an ejected cluster, but it fails its visitors. */
-function hasOnlyEjected(group: ClientGroup, { view, policy }: Side): boolean {
-  const healthy = serversIn(view, policy, group).filter(({ isHealthy }) => isHealthy);
-  return healthy.length > 0 && healthy.every(({ isEjected }) => isEjected);
 }
 
 function stillActive(group: ClientGroup, { view, policy }: Side): Warning[] {

@@ -9,6 +9,7 @@ import { recordSize } from "../../catalog/registry/records/own-log.ts";
 import type { MemoryCatalog } from "../../catalog/routing/testing/memory-catalog.ts";
 import { noFigures } from "../traffic/figures.ts";
 import { LossWatch, policyOf } from "./index.ts";
+import type { Visitors } from "./policy.ts";
 import { MAX_STANDINGS, WATCH_RECORDS, type WatchRecord } from "./records.ts";
 import { at, catalogOf } from "./scenes.test-helper.ts";
 
@@ -23,6 +24,7 @@ class Lab {
   readonly records = new Map<string, readonly [origin: HubId, key: string, body: WatchRecord | null]>();
   readonly #watches = new Map<HubId, LossWatch>();
   readonly closed = new Set<string>();
+  filters: Visitors["filters"] = {};
   published = 0;
   #now = 0;
 
@@ -40,7 +42,7 @@ class Lab {
     for (const self of catalog.hubs()) {
       const watch = new LossWatch({
         ...{ self, catalog, config: { healthCheckIntervalMs: 2_000 } },
-        policy: () => policyOf({}, []),
+        policy: () => policyOf({}, [], { filters: this.filters, sick: [] }),
         closed: () => this.closed,
         isSynced: () => true,
         publish: (body) => this.#spread(self.hubId, body.kind, body),
@@ -198,4 +200,14 @@ test("INC-2: a maintenance window is no weak spot", () => {
   const lab = new Lab(declared()).run(5);
   const window = { state: "maintenance", maintenance: { startsAt: 0, endsAt: 7_200_000 } } as const;
   expect(lab.put(at("virginia", {}, window)).run(60).said).toEqual([]);
+});
+
+test("WHATIF-7: a filter in use is announced only when it loses a spare that it had", () => {
+  const eu = { jurisdiction: "eu" };
+  const lab = new Lab([at("london", {}, eu), at("virginia"), at("tokyo")]).run(5);
+  lab.filters = { "default/web": [{ filter: [{ name: "jurisdiction", values: ["eu"] }], failedAt: 0 }] };
+  lab.run(5).put(at("dublin", {}, eu));
+  expect(lab.run(5).said).toEqual([]);
+  lab.put(at("dublin", {}, { ...eu, ...DRAINED }));
+  expect(lab.run(5).said).toEqual([ALONE.replace("left", "left for visitors with jurisdiction eu")]);
 });

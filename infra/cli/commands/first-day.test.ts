@@ -29,7 +29,8 @@ function catalogOf(...clusters: readonly object[]): void {
   edge.says = ({ method, url }) => {
     if (method === "POST") return [201, { cluster_id: "a", hub_id: "eu", catalog_version: 1 }];
     if (url === "/api/clusters/a") return clusters[0] ? [200, clusters[0]] : [404, {}];
-    const isEmpty = /state=warning|namespace=shpo/.test(url);
+    if (url.includes("replacing=")) return [200, { replacements: [{ filter: "", clusters: [] }] }];
+    const isEmpty = url.includes("namespace=shpo");
     return [200, { clusters: isEmpty ? [] : clusters, next_cursor: null, services: [], hubs: [], keys: [] }];
   };
 }

@@ -6,10 +6,7 @@ const edge = testEdge();
 
 const UNKNOWN = "could not be looked up";
 const CLUSTER = { cluster_id: "web-1", namespace: "default", state: "passing", services: [{ name: "web" }] };
-const OTHER = {
-  ...{ cluster_id: "web-2", hub_id: "b", state_since_at: "", updated_at: "", age_ms: 0 },
-  ...{ services: [{ name: "web", healthy: true }], endpoints: [{ url: "http://b" }], health_check: {} },
-};
+const OTHER = { cluster_id: "web-2", hub_id: "b", window: null, rests_on_check: true, state_age_ms: 0 };
 
 describe.each([403, 503])("if a look-up gets %i", (status) => {
   test.each([
@@ -59,15 +56,15 @@ test("an invalid token is reported as such", async () => {
 });
 
 test.each([
-  ["its hub reports its checks", 200, null, true],
-  ["its hub does not report its checks", 503, null, false],
-  ["it is on a page that was not read", 200, "more", false],
-])("the last other copy counts only if it is known to be healthy: %s", async (_, status, next_cursor, hasWritten) => {
+  ["its hub reports its checks", 200, true, true],
+  ["its hub does not report its checks", 503, true, false],
+  ["the hub is too old to list replacements", 200, false, false],
+])("the last other copy counts only if it is known to be healthy: %s", async (_, status, isListed, hasWritten) => {
   edge.says = ({ url }) => {
     if (url === "/api/simulate") return [200, { warnings: [] }];
     if (url.includes("/traffic/use")) return [status, { views: [] }];
-    const clusters = url.includes("state=passing") && !next_cursor ? [OTHER] : [];
-    return [200, url.startsWith("/api/clusters?") ? { clusters, next_cursor } : CLUSTER];
+    const page = isListed ? { replacements: [{ filter: "", clusters: [OTHER] }] } : {};
+    return [200, url.startsWith("/api/clusters?") ? page : CLUSTER];
   };
   expect(await runGuarded(edge, "clusters", "remove", "web-1")).toMatchObject({ hasWritten });
 });

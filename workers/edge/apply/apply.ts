@@ -113,7 +113,7 @@ export function applyHere(c: HubContext, intent: Intent, request: string): Promi
       changes,
       moves: null,
       unserved,
-      ...(stranded && { stranded: stranded.map(({ service, reasons }) => ({ service, reasons })) }),
+      ...(stranded && { stranded: stranded.map(({ hosts: _, ...rest }) => rest) }),
       revived,
       ...(recipients.length > 0 && { recipients }),
       dropped_hosts: planned.value.droppedHosts,

@@ -109,9 +109,12 @@ export const appliedSchema = z
       )
       .openapi({ description: "The services that would leave a working site without a healthy cluster" }),
     stranded: z
-      .array(z.object({ service: z.string(), reasons: z.array(z.string()) }))
+      .array(z.object({ service: z.string(), filter: z.string().optional(), reasons: z.array(z.string()) }))
       .optional()
-      .openapi({ description: "In a dry run, the working services without a site that would have no healthy cluster" }),
+      .openapi({
+        description:
+          "In a dry run, the working services without a site, and the filters in use, that would have no healthy cluster",
+      }),
     revived: z
       .array(
         z.object({

@@ -13,12 +13,20 @@ import { carries } from "./owned-cluster.ts";
 
 export interface Shortfall {
   readonly service: string;
+  /** Set if only the visitors with this filter would lack a cluster. */
+  readonly filter?: string;
   /** Total demand and remaining capacity, both in concurrent requests. */
   readonly demand: number;
   readonly capacity: number;
 }
 
 export type Withheld = (namespace: string, service: string) => readonly ClusterId[];
+
+/** For each filter in use, the clusters that may get its visitors, whatever their state is. */
+export type Filtered = (
+  namespace: string,
+  service: string,
+) => readonly { readonly filter: string; readonly clusters: readonly ClusterId[] }[];
 
 export interface Assessment {
   /** The services that would lack capacity, including those that no other cluster offers. */
@@ -29,15 +37,15 @@ export interface Assessment {
 
 /**
  * `reported` is the cluster's latest number of requests in flight, because the published one can be minutes old (REG-99).
- * `withheld` names the clusters of a service whose version a rollout or a split keeps from clients. They substitute only for
- * each other.
+ * `withheld` names the clusters of a service from which a rollout, a split or a verdict keeps clients. They substitute only
+ * for each other.
  */
 export function assessWindow(
   catalog: CatalogView,
   clusterId: ClusterId,
   window: Period,
   reported?: number,
-  withheld?: Withheld,
+  { withheld, filtered }: { readonly withheld?: Withheld | undefined; readonly filtered?: Filtered | undefined } = {},
 ): Assessment {
   const found: Assessment = { shortfalls: [], warnings: [] };
   const leaving = catalog.cluster(clusterId);
@@ -45,9 +53,10 @@ export function assessWindow(
   const { namespace, services, inFlight } = leaving.record;
   for (const { name } of services) {
     const held = new Set(withheld?.(namespace, name));
-    const serving = clustersServing(catalog, namespace, name)
-      .filter(({ record }) => held.has(clusterId) || !held.has(record.clusterId))
-      .filter((other) => other !== leaving && isExpected(other, name, window.startsAt));
+    const expected = clustersServing(catalog, namespace, name).filter(
+      (other) => other !== leaving && isExpected(other, name, window.startsAt),
+    );
+    const serving = expected.filter(({ record }) => held.has(clusterId) || !held.has(record.clusterId));
     // A cluster with an overlapping window may still serve now, so the others will get its load too.
     const demand = serving
       .filter(({ record }) => carries(record.state))
@@ -61,6 +70,15 @@ export function assessWindow(
     const capacity = Math.min(...phases.map(capacityOf));
     if (demand > capacity || phases.some((others) => others.length === 0))
       found.shortfalls.push({ service: name, demand: Math.ceil(demand), capacity });
+    else if (isExpected(leaving, name, window.startsAt)) {
+      const stranded = filtered?.(namespace, name).find(({ clusters }) => {
+        const allowed = new Set(clusters);
+        const others = expected.filter(({ record }) => allowed.has(record.clusterId));
+        return allowed.has(clusterId) && remainingDuring(window, others).some((left) => left.length === 0);
+      });
+      if (stranded)
+        found.shortfalls.push({ service: name, filter: stranded.filter, demand: Math.ceil(demand), capacity: 0 });
+    }
     const metBy = (cluster: ClusterView): string[] => restrictionsMet(cluster, name);
     const unmet = new Set(phases.flatMap((others) => unmetRestrictions(metBy(leaving), others, metBy)));
     if (unmet.size > 0)

@@ -16,7 +16,7 @@ import type { Assignments, Relayed } from "./assignments.ts";
 import type { ClusterTombstones } from "./cluster-tombstones.ts";
 import type { DecisionPublisher } from "./decision-publisher.ts";
 import type { DeclaredClusters } from "./declared-clusters.ts";
-import type { Withheld } from "./maintenance-safety.ts";
+import type { Filtered, Withheld } from "./maintenance-safety.ts";
 import type { Occupancy } from "./occupancy.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
 import type { Succession } from "./succession.ts";
@@ -47,6 +47,7 @@ export interface RegistryOptions {
   /** Receives the records of eventual keys. */
   readonly states: StateReader;
   readonly withheld?: Withheld;
+  readonly filtered?: Filtered;
   /** The kinds of record that the hub carries for features, whether or not it runs them. */
   readonly records: readonly RecordKind[];
   /** Called for each change to a record of those kinds, including this hub's own. */

@@ -194,10 +194,15 @@ export interface ClusterTotals {
   }[];
 }
 
+export interface ClusterPage extends CatalogPage {
+  readonly clusters: readonly ClusterAnswer[];
+  readonly totals?: ClusterTotals;
+}
+
 export interface RegistryAnswers {
   "registry-status": RegistryStatus;
   "registry-logs": LogsAnswer;
-  "cluster-list": CatalogPage & { readonly clusters: readonly ClusterAnswer[]; readonly totals?: ClusterTotals };
+  "cluster-list": ClusterPage;
   "cluster-get": ClusterAnswer;
   "service-list": CatalogPage & { readonly services: readonly ServiceAnswer[] };
   "service-get": ServiceDetail;

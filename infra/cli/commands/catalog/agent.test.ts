@@ -40,9 +40,10 @@ test("the token of token_file is sent instead of MPREG_TOKEN, also if PowerShell
 });
 
 test("an agent that stops warns of each healthy service that has no other healthy cluster", async () => {
+  const page = { clusters: [], next_cursor: null, replacements: [{ filter: "", clusters: [] }] };
   const server = createServer(({ url = "" }, response) => {
     const status = url.startsWith("/api/clusters?") ? 200 : 503;
-    response.writeHead(status, { "content-type": "application/json" }).end('{"clusters":[],"next_cursor":null}');
+    response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(page));
   }).listen(0, "127.0.0.1");
   await new Promise((listening) => server.once("listening", listening));
   const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);

@@ -19,26 +19,42 @@ test("a misspelled id removes nothing, and the error names the similar one", asy
   expect(edge.asked.map(({ method }) => method)).not.toContain("DELETE");
 });
 
-test.each([
-  ["has passed its check", {}, { fault: null }, true],
-  ["has failed its last check", {}, { fault: "fails", failed_check: {} }, false],
-  ["is new, and has no result yet", { age_ms: 0 }, { fault: "fails" }, false],
-  ["has no result since its hub restarted", {}, { fault: "fails" }, true],
-  ["has lost only one endpoint", { failing_endpoints: [{}] }, { fault: "fails", failed_check: {} }, true],
-  ["is unverified", { vouched: false }, { fault: null }, false],
-])("the guard of remove judges another passing copy that %s", async (_, fields, readiness, passes) => {
-  const services = [{ name: "web", healthy: true }];
-  const own = { cluster_id: "a", namespace: "default", state: "passing", services, endpoints: [{ url: "http://a" }] };
-  const times = { state_since_at: "2027-05-01T12:00Z", updated_at: "2027-05-01T12:00Z", age_ms: 3_600_000 };
-  const other = { ...own, ...times, cluster_id: "b", hub_id: "eu", health_check: {}, ...fields };
+const OWN = { cluster_id: "a", namespace: "default", state: "passing", services: [{ name: "web", healthy: true }] };
+const OTHER = { cluster_id: "b", hub_id: "eu", window: null, rests_on_check: true, state_age_ms: 3_600_000 };
+const windowIn = (in_ms: number) => ({ window: { starts_at: "2027-05-01T12:00:00Z", in_ms } });
+
+function replacedBy(replacements: readonly object[], readiness: object = { fault: null }): void {
   edge.says = ({ url }) => {
     if (url.startsWith("/hubs/eu/api/traffic/use?cluster=b")) return [200, { views: [{ readiness }] }];
     if (url === "/api/simulate") return [200, { warnings: [] }];
-    const clusters = url.includes("state=passing") ? [own, other] : [];
-    return [200, url === "/api/clusters/a" ? own : { clusters, next_cursor: null }];
+    return [200, url.includes("replacing=a") ? { replacements } : OWN];
   };
-  const { hasWritten, messages } = await runGuarded(edge, "clusters", "remove", "a");
+}
+
+test.each([
+  ["remove", "has passed its check", {}, { fault: null }, true],
+  ["remove", "has failed its last check", {}, { fault: "fails", failed_check: {} }, false],
+  ["remove", "is new, and has no result yet", { state_age_ms: 0 }, { fault: "fails" }, false],
+  ["remove", "has no result since its hub restarted", {}, { fault: "fails" }, true],
+  ["remove", "has lost only one endpoint", { rests_on_check: false }, { fault: "fails", failed_check: {} }, true],
+  ["remove", "has a window in an hour", windowIn(3_600_000), { fault: null }, false],
+  ["drain", "has a window in an hour", windowIn(3_600_000), { fault: null }, true],
+  ["drain", "has a window in a minute", windowIn(60_000), { fault: null }, false],
+])("the guard of %s judges another passing copy that %s", async (command, _, fields, readiness, passes) => {
+  replacedBy([{ filter: "", clusters: [{ ...OTHER, ...fields }] }], readiness);
+  const { hasWritten, messages } = await runGuarded(edge, "clusters", command, "a");
   expect([hasWritten, messages.includes("web: no healthy cluster would be left")]).toEqual([passes, !passes]);
+});
+
+test("the guard of drain names the filter that would lose its last copy", async () => {
+  replacedBy([
+    { filter: "", clusters: [OTHER] },
+    { filter: "jurisdiction eu", clusters: [] },
+  ]);
+  expect(await runGuarded(edge, "clusters", "drain", "a")).toMatchObject({
+    hasWritten: false,
+    messages: expect.stringContaining("web: no healthy cluster would be left for visitors with jurisdiction eu"),
+  });
 });
 
 test("undrain ends the drain of a cluster whose instance has left", async () => {

@@ -23,7 +23,7 @@ export async function lastCopyLosses(
 /** Prints the notes of the result. */
 export async function lastCopy(target: Target, cluster: rule.Offering, absence?: rule.Absence): Promise<rule.LastCopy> {
   const reads: rule.Reads = {
-    page: (filter) => pageOf(target, filter),
+    page: (query) => lookUp(target, ({ api }) => api.clusters.$get({ query })),
     readiness: (hub, id) => readinessOf(target, hub, id),
   };
   const found = await rule.lastCopy(reads, cluster, absence);
@@ -48,18 +48,19 @@ export async function withOpenServices(target: Target, cluster: Cluster): Promis
 
 /** Looks at the services of the first clusters that are critical or drained. */
 export async function unservedServices(target: Target): Promise<NamedService[]> {
-  const pages = await Promise.all((["critical", "draining"] as const).map((state) => pageOf(target, { state })));
+  const pages = await Promise.all(
+    (["critical", "draining"] as const).map((state) =>
+      lookUp(target, ({ api }) => api.clusters.$get({ query: { state, limit: PAGE } })),
+    ),
+  );
   const doubtful = pages
     .flatMap((page) => page?.clusters ?? [])
-    .flatMap(({ namespace, services }) => services.map(({ name }) => ({ namespace, service: name })));
-  const distinct = new Map(doubtful.map((each) => [serviceName(each), each]));
-  return rule.withoutHealthy((filter) => pageOf(target, filter), [...distinct.values()].slice(0, MOST_SERVICES));
-}
-
-function pageOf(
-  target: Target,
-  filter: Partial<NamedService> & Pick<Cluster, "state">,
-): Promise<{ readonly clusters: readonly Cluster[]; readonly next_cursor: string | null } | undefined> {
-  const query = { ...filter, limit: PAGE };
-  return lookUp(target, ({ api }) => api.clusters.$get({ query }));
+    .flatMap(({ cluster_id, namespace, services }) =>
+      services.map(({ name }) => ({ namespace, service: name, replacing: cluster_id, limit: "1" })),
+    );
+  const distinct = [...new Map(doubtful.map((each) => [serviceName(each), each])).values()].slice(0, MOST_SERVICES);
+  const found = await Promise.all(distinct.map((query) => lookUp(target, ({ api }) => api.clusters.$get({ query }))));
+  return distinct.flatMap(({ namespace, service }, i) =>
+    found[i]?.replacements?.[0]?.clusters.length === 0 ? { namespace, service } : [],
+  );
 }

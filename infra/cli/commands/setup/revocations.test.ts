@@ -62,10 +62,10 @@ test.each([
 
 test.each([
   [[], false],
-  [[{ cluster_id: "web-2", services: [{ name: "web", healthy: true }], endpoints: [{ url: "http://b" }] }], true],
+  [[{ cluster_id: "web-2", window: null, rests_on_check: false }], true],
 ])("token revoke is guarded for the agent of a service's last copy: %#", async (clusters, hasWritten) => {
   const own = { cluster_id: "web-1", namespace: "shop", state: "passing", ttl_ms: 30_000, services: [{ name: "web" }] };
-  edge.says = ({ url }) => [200, url === "/api/clusters/web-1" ? own : { clusters, next_cursor: null }];
+  edge.says = ({ url }) => [200, url === "/api/clusters/web-1" ? own : { replacements: [{ filter: "", clusters }] }];
   const token = `${new UnsecuredJWT({ jti: "j", clusters: ["web-1"] }).encode()}c2ln`;
   const run = await runGuarded(edge, "token", "revoke", token);
   expect(run).toMatchObject({ hasWritten, messages: hasWritten ? "" : expect.stringContaining("agent of web-1") });

@@ -53,8 +53,8 @@ function editsOf({ action, kind, name, fields }: DeclarationChange): [subject: s
 
 /** Only a dry run reports such services. */
 export function strandedLines({ namespace, stranded = [] }: Applied): string[] {
-  return stranded.map(({ service, reasons }) =>
-    [noClusterText({ namespace, service }), ...reasons.slice(0, 1).map((reason) => `(${reason})`)].join(" "),
+  return stranded.map(({ service, filter, reasons }) =>
+    [noClusterText({ namespace, service }, filter), ...reasons.slice(0, 1).map((reason) => `(${reason})`)].join(" "),
   );
 }
 

@@ -231,3 +231,32 @@ test("a visitor's JSON names no copy that was tried, but its header does, and pl
   expect(await response.text()).not.toContain("secret");
   expect(await (await send(`/proxy/${service}/`)).text()).toContain("secret");
 });
+
+test("SERVE-2, SERVE-5: only visitors put a filter in use, and then its last copy serves them in its window", async () => {
+  const { add, visit, send, post, pass, states, service, token, stateOf } = await shop();
+  const eu = { "x-mpreg-jurisdiction": "eu" };
+  const plain = (more: object) => send(`/proxy/${service}/`, { headers: { "x-mpreg-authorization": token, ...more } });
+  const filters = async (): Promise<string[]> => {
+    await pass(30);
+    const page = await send(`/api/clusters?service=${service}&replacing=a`, { headers: { authorization: token } });
+    return ((await page.json()) as { replacements: { filter: string }[] }).replacements.map(({ filter }) => filter);
+  };
+  for (const id of ["a", "b"]) await add(id, "works", { jurisdiction: "eu" });
+  await add("c", "works");
+  const browsers = ["one", "two", "three"].map((name) => ({ "user-agent": name }));
+  for (const browser of browsers) {
+    expect((await plain({ ...eu, ...browser })).status).toBe(200);
+    await visit("GET", { "x-mpreg-tags": "glod", ...browser });
+  }
+  expect(await filters()).toEqual([""]);
+  for (const browser of browsers) await visit("GET", { ...eu, ...browser });
+  expect(await filters()).toEqual(["", "jurisdiction eu"]);
+
+  const [starts_at, ends_at] = [60_000, 3_600_000].map((ms) => new Date(Date.now() + ms).toISOString());
+  await post("/api/clusters/a/maintenance", { starts_at, ends_at });
+  states.set("b", "refuses");
+  for (let step = 0; step < 5; step++) await pass(35);
+  expect([stateOf("a"), stateOf("b")]).toEqual(["maintenance", "critical"]);
+  const answers = [await visit("POST", eu), await visit(), await plain(eu)];
+  expect(await Promise.all(answers.map(codeOf))).toEqual(["a", "c", REFUSED]);
+});

@@ -90,10 +90,10 @@ function onCopy<T>(
   return turns.run(async () => {
     const reply = await copyOf(c);
     if (!reply.ok) return reply;
-    const { catalog, splits = {}, usages = [], actives = [] } = reply.value;
+    const { catalog, splits = {}, usages = [], actives = [], visitors } = reply.value;
     const self = catalog.hub(catalog.hubId);
     invariant(self !== undefined, "a hub is in its own catalog");
-    const steps = stepsOf({ catalog, self, policy: policyOf(splits, actives), now: Date.now() }, usages);
+    const steps = stepsOf({ catalog, self, policy: policyOf(splits, actives, visitors), now: Date.now() }, usages);
     for (;;) {
       await nextTurn();
       const step = steps.next();

@@ -145,6 +145,7 @@ export const clusterFiltersSchema = z.object({
   totals: choice(["services"] as const)
     .optional()
     .openapi({ description: "Adds `totals` to the answer" }),
+  replacing: idSchema.optional().openapi({ description: "The id of a cluster. With `service`, adds `replacements`" }),
   limit: z
     .string()
     .regex(/^\d{1,4}$/, "a whole number")
@@ -171,6 +172,13 @@ export const clusterPageSchema = z
     clusters: z.array(clusterSchema),
     next_cursor: z.string().nullable(),
     totals: totalsSchema.optional(),
+    replacements: z
+      .array(z.looseObject({ filter: z.string(), clusters: z.array(z.looseObject({ cluster_id: z.string() })) }))
+      .optional()
+      .openapi({
+        description:
+          "Up to 4 clusters that can serve in place of `replacing`: first for clients without a filter, then for each filter in use that allows it",
+      }),
     synced: syncedSchema,
   })
   .openapi("ClusterPage");
