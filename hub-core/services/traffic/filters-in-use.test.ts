@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { Context } from "../../base/machine/outbox.ts";
 import { decode, encode } from "../../base/wire/codec.ts";
+import type { RecordOf } from "../../base/wire/record-kind.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { clusterView, MemoryCatalog } from "../../catalog/routing/testing/memory-catalog.ts";
 import { filterOf, filterText } from "../serving/visitor-filter.ts";
@@ -41,7 +42,7 @@ class Lab {
     this.#hubs = ["a", "b"].map((hubId) => {
       const publishRecord = (record: never): void => {
         const bytes = encode(filtersRecord.codec, record, NEWEST_VERSION);
-        const { filters } = decode(filtersRecord.codec, bytes, NEWEST_VERSION) as { filters: FilterUse[] };
+        const { filters } = decode(filtersRecord.codec, bytes, NEWEST_VERSION) as RecordOf<typeof filtersRecord>;
         this.writes += 1;
         this.largestRecord = Math.max(this.largestRecord, bytes.length);
         this.#records.set(hubId, filters);
@@ -80,8 +81,8 @@ class Lab {
     return this.#hubs[1]?.of(namespace, "api", this.now).map(({ filter }) => filterText(filter)) ?? [];
   }
 
-  get failedAt(): number | undefined {
-    return this.#hubs[1]?.of("default", "api", this.now)[0]?.failedAt;
+  get failedAt(): number {
+    return Math.max(...(this.#hubs[1]?.of("default", "api", this.now) ?? []).map(({ failedAt }) => failedAt));
   }
 }
 
@@ -130,6 +131,19 @@ test("SERVE-3: a filter stays in use for a week of failing visits, also without 
     lab.visit(EU, 9, "refused", { at: 1 }).sync(3 * HOUR);
   }
   expect([lab.inUse(), lab.failedAt]).toEqual([["jurisdiction eu"], lab.now]);
+});
+
+test("SERVE-3: the failing visits of other tenants keep a kind of filter in use", () => {
+  const lab = new Lab();
+  const tags = Array.from({ length: 200 }, (_, i) => `tenant-${i}`);
+  lab.add("shared", { tags });
+  for (const [tenant, tag] of tags.slice(0, 10).entries()) lab.visit({ tags: [tag] }, tenant);
+  lab.sync();
+  for (let tenant = 10; tenant < 200; tenant++) {
+    lab.restart();
+    lab.visit({ tags: [`tenant-${tenant}`] }, tenant, "refused").sync(20 * MINUTE);
+    expect([lab.inUse().length > 0, lab.failedAt]).toEqual([true, lab.now]);
+  }
 });
 
 test("SERVE-3: steady visits at two hubs cost one write an hour", () => {

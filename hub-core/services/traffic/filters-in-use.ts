@@ -20,7 +20,7 @@ const RENEW_MS: DurationMs = 3_600_000;
 /** Alerts must know whether visitors still fail. */
 const RENEW_FAILURE_MS: DurationMs = 300_000;
 /** A day outlasts a quiet night. */
-export const IN_USE_MS: DurationMs = 86_400_000 + RENEW_MS;
+const IN_USE_MS: DurationMs = 86_400_000 + RENEW_MS;
 /** Filters that allow the same clusters are one. A few of them are kept, because a change may set them apart. */
 const MAX_ALIKE = 8;
 const MAX_OF_SERVICE = 128;
@@ -45,8 +45,9 @@ interface Counted {
 /** The filters of a service that allow the same clusters. */
 interface Alike {
   readonly uses: readonly FilterUse[];
-  readonly clusters: number;
-  readonly isInUse: boolean;
+  readonly visitors: readonly number[];
+  /** The lowest comes first. */
+  readonly rank: number;
 }
 
 export class FiltersInUse {
@@ -76,7 +77,7 @@ export class FiltersInUse {
   of(namespace: string, service: string, now: Millis): FilterInUse[] {
     const uses = this.#latest.get(serviceKey({ namespace, service }));
     if (!uses) return [];
-    const inUse = this.#alike([...uses.values()], now).filter(({ isInUse }) => isInUse);
+    const inUse = this.#alike([...uses.values()], now).filter(isInUse);
     const listed = ranked(inUse).slice(0, MAX_OF_SERVICE);
     return listed.some(isFiltered) ? listed.map(({ filter, failedAt }) => ({ filter, failedAt })) : [];
   }
@@ -183,20 +184,41 @@ export class FiltersInUse {
       isFiltered(use) && ids.length > 0 ? ids.join() : JSON.stringify(use.filter),
     );
     const alike = [...groups.values()].map((members) => {
-      const uses = members.map(({ use }) => use).slice(0, MAX_ALIKE);
+      const visitors = members.map(({ use }) => use.visitors).reduce(joinVisitors);
+      const uses = fewOf(
+        members.map(({ use }) => use),
+        visitors,
+      );
       const isFailing = uses.some(({ failedAt }) => now - failedAt < RECENT_MS);
-      const visitors = uses.map((use) => use.visitors).reduce(joinVisitors);
       // A filter without clusters and without failures has been retired.
       const count = uses.some(isFiltered) ? members[0]?.ids.length || (isFailing ? 0 : Number.MAX_SAFE_INTEGER) : 0;
-      return { uses, clusters: count - Number(isFailing) / 2, isInUse: visitors.length >= SEVERAL_VISITORS };
+      return { uses, visitors, rank: count - Number(isFailing) / 2 };
     });
-    return alike.sort((a, b) => Number(b.isInUse) - Number(a.isInUse) || a.clusters - b.clusters);
+    return alike.sort((a, b) => a.rank - b.rank);
   }
 }
 
-/** One filter of each kind comes before the second of any. */
+/** The last place goes to the filter that was seen last, so that any of thousands of tenants keeps their kind in use. */
+function fewOf(uses: readonly FilterUse[], visitors: readonly number[]): FilterUse[] {
+  // Rounded times spare a write for each change of that filter.
+  const newer = (a: Millis, b: Millis, step: DurationMs): number => Math.floor(b / step) - Math.floor(a / step);
+  const rest = uses
+    .slice(MAX_ALIKE - 1)
+    .sort((a, b) => newer(a.at, b.at, RENEW_MS) || newer(a.failedAt, b.failedAt, RENEW_FAILURE_MS));
+  return [...uses.slice(0, MAX_ALIKE - 1), ...rest.slice(0, 1).map((use) => ({ ...use, visitors }))];
+}
+
+function isInUse({ visitors }: Alike): boolean {
+  return visitors.length >= SEVERAL_VISITORS;
+}
+
+/**
+ * The filters in use come first, and one of each kind before the second of any. That one gets the visitors of its kind,
+ * because the others may find no room.
+ */
 function ranked(alike: readonly Alike[]): FilterUse[] {
-  return inTurns(alike.map(({ uses }) => uses));
+  const usesOf = ({ uses, visitors }: Alike): FilterUse[] => uses.with(0, { ...(uses[0] as FilterUse), visitors });
+  return [alike.filter(isInUse), alike.filter((each) => !isInUse(each))].flatMap((part) => inTurns(part.map(usesOf)));
 }
 
 function byService(uses: readonly FilterUse[]): Map<string, Map<string, FilterUse>> {
