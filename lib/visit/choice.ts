@@ -88,10 +88,10 @@ export class VisitChoice implements Choice {
     this.#active = active;
     this.stats = source.stats;
 
-    const { first, kept } = this.#chooseForSession(ranked);
+    const { first, kept } = this.#chooseForSession(this.#orLastResorts(ranked));
     this.#kept = kept;
-    this.#open = this.#orLastResorts(first);
-    this.#mayBeReplaced = first.length > 0 && !active;
+    this.#open = first;
+    this.#mayBeReplaced = ranked.length > 0 && !active;
 
     const { peer, trial, beginsWithTrial } = this.#chooseTrial(first[0]);
     this.trial = trial;
@@ -109,24 +109,22 @@ export class VisitChoice implements Choice {
     this.visitor = rules.tellsPagesApart ? this.#visitor : undefined;
     this.mayEject = service.mayEject;
     this.hasAffinity = session !== null;
-    this.isLastResort = first.length === 0;
+    this.isLastResort = ranked.length === 0;
     this.budgetOf = source.health && service.namespace;
     this.hedging = rules.slowRead === "checked" ? new SlowRead(context, call, this) : undefined;
   }
 
   async others(than: readonly ClusterId[]): Promise<Target[]> {
     const { rules, source } = this.#context;
-    const others = this.#orLastResorts(this.#ordered(await source.rankOthers(than, this.#active), than));
+    const others = this.#ordered(this.#orLastResorts(await source.rankOthers(than, this.#active)), than);
     if (others.length > 0 || this.#hasAnswer || !rules.awaitsCatalog) return others;
     return this.#orLastResorts(await this.#fromNewerCatalog(than));
   }
 
   mayRetry(): boolean {
-    const { rules, visit } = this.#context;
     // The visitor would not have failed without the trial.
-    if (!rules.takesCautions || (this.beginsWithTrial && this.#tried.length <= 1)) return true;
-    const { endpoints, sampler } = this.#health;
-    return !endpoints.isRetryFutile(kindOf(visit)) || sampler.admits("retry", FUTILE_RETRIES);
+    if (this.beginsWithTrial && this.#tried.length <= 1) return true;
+    return !this.#failsEverywhere || this.#health.sampler.admits("retry", FUTILE_RETRIES);
   }
 
   holdsSession(target: Target): boolean {
@@ -138,9 +136,12 @@ export class VisitChoice implements Choice {
   }
 
   judged(target: Target, end: AttemptEnd): void {
+    const hadAnswer = this.#hasAnswer;
     this.#tried.push(target.cluster_id);
     if (end.answer) this.#hasAnswer = !isOfCloudflare(end.answer);
-    this.#context.source.judged(target, end);
+    // If other clusters give the same response, a check would only add to the load.
+    const isExpected = end.ending === "failed" && this.#hasAnswer && (hadAnswer || this.#failsEverywhere);
+    this.#context.source.judged(target, isExpected ? { ...end, isDoubtful: false } : end);
   }
 
   /** The `Set-Cookie` header that keeps the visitor at the endpoint that has answered. Null if the visitor needs none. */
@@ -209,6 +210,11 @@ export class VisitChoice implements Choice {
 
   #cautionOf(target: Target): Cautioned | undefined {
     return this.#context.rules.takesCautions ? this.#health.endpoints.cautionOf(target, Date.now()) : undefined;
+  }
+
+  get #failsEverywhere(): boolean {
+    const { rules, visit } = this.#context;
+    return rules.takesCautions && this.#health.endpoints.isRetryFutile(kindOf(visit));
   }
 
   get #visitor(): string {

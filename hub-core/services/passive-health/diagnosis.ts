@@ -27,7 +27,6 @@ const MANY_KINDS = 8;
 const MANY_ROUTES = 4;
 /** A route with this share of the requests is the endpoint's only one. */
 const ONLY_ROUTE = 0.9;
-const LEAST_SERVED_BY_PEERS = 2;
 const LEAST_IF_FLAPPING = 10;
 const PAUSE_MS: DurationMs = 1_500;
 /** A fault may reach a peer this much earlier, and still be a shared one. */
@@ -95,7 +94,7 @@ function compare(run: readonly Judged[], bad: readonly Judged[], peers: readonly
     lastServedAt > (bad[bad.length >> 1] as Judged).at &&
     isConclusive(evidenceOf(there, here), tests);
   const since = countsOf(around.filter(({ at }) => at > from));
-  const doPeersServe = isWorse || (since.requests >= LEAST_SERVED_BY_PEERS && shareOf(since) < LEAST_SHARE);
+  const doPeersServe = isWorse || (since.requests > 0 && shareOf(since) < LEAST_SHARE);
   return { there, peers: isWorse ? "better" : isAlike ? "alike" : "unknown", doPeersServe };
 }
 

@@ -38,7 +38,10 @@ export function sparedOf(
   return sparedBy(({ history }) => history) ?? sparedBy(({ writes }) => writes);
 }
 
-/** Returns the members of a sick domain that have kept serving while others still failed. */
+/**
+ * Returns the members of a sick domain that serve again although others do not. An ejected domain may get all its trials at
+ * one member, so it returns as a whole unless others have failed meanwhile.
+ */
 export function repairedOf(members: readonly WatchedEndpoint[], verdict: PassiveVerdict, now: Millis): EndpointName[] {
   const telling = members.map((member) =>
     tellingFor(verdict, member, now).filter(({ kind, isBad }) => isBad || !isFile(kind)),
@@ -48,6 +51,6 @@ export function repairedOf(members: readonly WatchedEndpoint[], verdict: Passive
     const latest = telling[at]?.slice(-RECOVERY.served) ?? [];
     const isServing =
       latest.length === RECOVERY.served && latest.every((each) => !each.isBad && each.at > verdict.since);
-    return isServing && latest.some((each) => each.at < failedAt) ? name : [];
+    return isServing && (verdict.state === "failing" || latest.some((each) => each.at < failedAt)) ? name : [];
   });
 }

@@ -12,7 +12,8 @@ const QUICK_MS: DurationMs = 250;
 const MAX_SERVICES = 32;
 const MAX_SLOW_KINDS = 8;
 const MAX_LAST_RESORTS = 8;
-const LEAST_FUTILE = 3;
+/** One client must not end the retries of the others. */
+const LEAST_CLIENTS = 2;
 
 /** Quick services are left out, and so are endpoints without recent samples. */
 export function usualTimesOf(endpoints: readonly WatchedEndpoint[], now: Millis): UsualTimes[] {
@@ -66,7 +67,8 @@ function futileOf(endpoints: readonly WatchedEndpoint[], now: Millis): UsualTime
     .sort((a, b) => a.at - b.at)
     .slice(-MAX_REPEATS);
   const failed = latest.filter(({ result }) => result === "failed");
-  if (failed.length < LEAST_FUTILE || 2 * failed.length <= latest.length) return undefined;
+  if (new Set(failed.map(({ client }) => client)).size < LEAST_CLIENTS || 2 * failed.length <= latest.length)
+    return undefined;
   const [route, other] = new Set(failed.map(({ kind }) => firstNameOf(kind)));
   return other === undefined ? route : "all";
 }
