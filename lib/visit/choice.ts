@@ -3,6 +3,7 @@
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { rankIn } from "../../hub-core/catalog/routing/index.ts";
+import { isDomain } from "../../hub-core/services/traffic/failure-domains.ts";
 import { SUSPICION_MS } from "../../hub-core/services/traffic/findings.ts";
 import type { Target } from "../proxy/candidates.ts";
 import { DECISIONS, decide, isSafe } from "../proxy/decisions.ts";
@@ -20,7 +21,7 @@ import { SlowRead } from "./slow-read.ts";
 import { type HealthSource, healthOf } from "./source.ts";
 import { kindOf } from "./visit.ts";
 
-const MAX_PEERS_TRIED = 32;
+const MAX_PEERS_TRIED = 64;
 /** Up to this share, only anonymous reads make trials, because the endpoint may lack a visitor's session. */
 const WITHOUT_SIGNED_IN = 0.5;
 /** While retries are futile, this share of them finds out whether they still are. */
@@ -263,7 +264,7 @@ export class VisitChoice implements Choice {
     const trial = isWanted && this.#trialAmong(passed, left);
     const lead = trial || (passed[0] && this.#cautionOf(passed[0])?.spreads && this.#spread(all.slice(1)));
     if (lead) return ledBy(lead, open);
-    return open.length > 0 || this.#hasAnswer ? open : found;
+    return open.length > 0 || this.#hasAnswer ? open : this.#amongEjected(found, than);
   }
 
   /** The best endpoints that are not doubted, however many doubted ones the router prefers. These may be last resorts. */
@@ -278,6 +279,17 @@ export class VisitChoice implements Choice {
     return health
       .lastResorts([...new Set(passed)])
       .filter((each) => endpoints.servesAsLastResort(each) || (mayRisk && !this.#cautionOf(each)));
+  }
+
+  /** A visit's filter may allow only members of an ejected domain. Some were never tried, so its visitors spread over all. */
+  #amongEjected(found: Target[], than: readonly ClusterId[]): Target[] {
+    const caution = found[0] && this.#cautionOf(found[0]);
+    if (!caution || !isDomain(caution)) return found;
+    const drawOf = ({ url }: Target): number => hash32(`${this.#visitor} ${url}`);
+    return ledBy(
+      this.#everyRanked(than).reduce((a, b) => (drawOf(b) < drawOf(a) ? b : a), found[0] as Target),
+      found,
+    );
   }
 
   /** Each endpoint or domain gets one chance. */
@@ -373,14 +385,18 @@ export class VisitChoice implements Choice {
     if (!isLost || isDue(own)) return undefined;
     const next = own.clients ? this.#beyond([own], [])[0] : preferred;
     if (own.state === "suspect" && next && !this.#cautionOf(next)) return next;
-    // No peer is known to work, and any of them may be repaired first. The router names only a few at a time.
-    for (const passed: ClusterId[] = []; passed.length < MAX_PEERS_TRIED;) {
-      const ranked = health.rankAtOnce(passed);
-      const due = ranked.find((each) => this.#cautionOf(each)?.subject !== own.subject && isDue(each));
-      if (due || ranked.length === 0) return due;
-      passed.push(...ranked.map(({ cluster_id }) => cluster_id));
+    // No peer is known to work, and any of them may be repaired first.
+    return this.#everyRanked([]).find((each) => !isSameEndpoint(each, own) && isDue(each));
+  }
+
+  /** The router names only a few clusters at a time. */
+  *#everyRanked(than: readonly ClusterId[]): Generator<Target> {
+    for (const passed = new Set(than); passed.size < than.length + MAX_PEERS_TRIED;) {
+      const ranked = this.#health.rankAtOnce([...passed]).filter(({ cluster_id }) => !passed.has(cluster_id));
+      if (ranked.length === 0) return;
+      yield* ranked;
+      for (const { cluster_id } of ranked) passed.add(cluster_id);
     }
-    return undefined;
   }
 
   /** An old catalog may lack the one cluster that works, because it was added or undrained since. */

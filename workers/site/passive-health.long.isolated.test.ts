@@ -70,7 +70,7 @@ async function shop(rules: Partial<ServiceRules> = {}, isOnNode = false) {
 
 const mixed = (n: number) => ({ method: n % 2 ? "POST" : "GET", isNew: n % 4 > 1 });
 /** Spreads the requests over three routes, because one slow route would be no evidence against a copy. */
-const varied = (n: number) => ({ ...mixed(n), path: ["/page", "/cart", "/search"][n % 3] });
+const varied = (n: number) => ({ ...mixed(n), path: ["/page", "/cart", "/search"][n % 3] as string });
 const harmed = (got: readonly string[]): number => got.filter((body) => body !== "a" && body !== "b").length;
 
 test.each([

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { hash32, Random } from "../../base/random.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../catalog/routing/testing/memory-catalog.ts";
-import { hashOfEndpoint } from "../traffic/failure-domains.ts";
+import { areasOf, contains, hashOfEndpoint } from "../traffic/failure-domains.ts";
 import { firstNameOf, kindOfRequest } from "../traffic/kinds.ts";
 import type { Sample } from "../traffic/samples.ts";
 import { Judge } from "./judge.test-helper.ts";
@@ -177,6 +177,23 @@ describe("PASSIVE-15", () => {
     const spared = { namespace: "default", service: "s0", cluster: "eu", endpoint: hash32("https://eu-0.example") };
     for (const { cautions } of [findings(), other.health.findings(1_100_000)])
       expect(cautions?.find(({ service }) => service === "")?.spared).toContain(hashOfEndpoint(spared));
+  });
+
+  test.each([
+    ["serves", /eu/],
+    ["has had no visitor", /eu[0-2]/],
+  ])("three of a service's only four copies lose their visitors to the one that %s", (_, visited) => {
+    const { visit, findings } = federation(near(4, 0));
+    visit(40, visited, SHOP, quick);
+    visit(80, visited, SHOP, (__, { cluster }) => (cluster === "eu3" ? 50 : "failed"));
+    const covers = (id: string) => {
+      const name = { namespace: "default", service: "web", cluster: id, endpoint: hash32(`https://${id}-0.example`) };
+      const member = { ...name, ...areasOf({ latitude: 45, longitude: 0 }) };
+      return findings().cautions?.some(
+        (each) => each.trials !== undefined && contains(each, member) && !each.spared?.includes(hashOfEndpoint(name)),
+      );
+    };
+    expect(["eu0", "eu1", "eu2", "eu3"].map(covers)).toEqual([true, true, true, false]);
   });
 
   test("one bad endpoint among many is ejected alone", () => {

@@ -62,8 +62,8 @@ export class ServiceEndpoints {
     return endpoint ? [endpoint] : [];
   }
 
-  /** The endpoints outside `subject` that could serve some of its visitors. They include last resorts. */
-  peersOf(subject: EndpointName): JudgedEndpoint[] {
+  /** The endpoints that could serve some visitors of `subject`. They include last resorts, and its `spared` members. */
+  peersOf(subject: EndpointName, spared: ReadonlySet<string>): JudgedEndpoint[] {
     const { namespace, service } = this.#name;
     if (this.#lookups.rulesOf(this.#name)?.failover === "single_active") return [];
     this.#groups ??= this.#lookups.groupsOf(this.#name);
@@ -73,7 +73,7 @@ export class ServiceEndpoints {
     return [...others].flatMap(([cluster, record]) =>
       usableEndpoints(record).flatMap(({ url }) => {
         const peer = this.all.get(keyOfEndpoint({ namespace, service, cluster, endpoint: hash32(url) }));
-        return peer && !contains(subject, peer) ? peer : [];
+        return peer && (!contains(subject, peer) || spared.has(peer.key)) ? peer : [];
       }),
     );
   }

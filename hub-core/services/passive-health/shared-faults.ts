@@ -1,22 +1,145 @@
-/** Finds the failure domains whose members fail together, so that they are judged as one endpoint (PASSIVE-15). */
+/** Finds the failure domains whose members fail together, so that each is judged like one endpoint (PASSIVE-15). */
 
 import type { Millis } from "../../base/types.ts";
-import type { LocatedEndpoint } from "../traffic/failure-domains.ts";
+import {
+  concerns,
+  contains,
+  domainsOf,
+  isDomain,
+  keyOfEndpoint,
+  type LocatedEndpoint,
+} from "../traffic/failure-domains.ts";
+import type { Caution } from "../traffic/findings.ts";
 import { isFile } from "../traffic/kinds.ts";
 import type { EndpointName } from "../traffic/samples.ts";
-import type { History } from "./history.ts";
+import { History } from "./history.ts";
 import type { PassiveVerdict } from "./records.ts";
+import { IDLE_MS } from "./sick-endpoint.ts";
 import { medianOf } from "./usual-times.ts";
-import { RECOVERY, tellingFor, type WatchedEndpoint } from "./watched.ts";
+import type { Verdicts } from "./verdicts.ts";
+import { RECOVERY, tellingFor, type Watched, type WatchedEndpoint } from "./watched.ts";
+import type { Watchlist } from "./watchlist.ts";
 
 /** Two members are judged one by one soon enough. */
 const LEAST_FAILING = 3;
+/** A member that has never failed needs only this many successes. */
+const LEAST_SERVED = 2;
+
+/** Returns the domain that an endpoint is judged with. */
+export type DomainLookup = (member: LocatedEndpoint) => EndpointName | undefined;
+
+export class SharedFaults {
+  readonly #watchlist: Watchlist;
+  readonly #verdicts: Verdicts;
+  readonly #suspects: ReadonlyMap<string, Caution>;
+
+  constructor(watchlist: Watchlist, verdicts: Verdicts, suspects: ReadonlyMap<string, Caution>) {
+    this.#watchlist = watchlist;
+    this.#verdicts = verdicts;
+    this.#suspects = suspects;
+  }
+
+  isInDoubt(domain: EndpointName): boolean {
+    const key = keyOfEndpoint(domain);
+    return this.#verdicts.isSick(key) || (this.#watchlist.all.get(key)?.doubtedSince ?? null) !== null;
+  }
+
+  /** The members that do not share a domain's fault. Other hubs know them by a verdict `well` with the domain's `since`. */
+  sparedBy(domain: EndpointName): EndpointName[] {
+    const key = keyOfEndpoint(domain);
+    // A new suspicion has nothing to do with the verdict that has ended.
+    const since = this.#verdicts.isSick(key) || !this.isInDoubt(domain) ? this.#verdicts.of(key)?.since : undefined;
+    const published = this.#verdicts.all.filter(
+      (each) => each.state === "well" && each.since === since && !isDomain(each),
+    );
+    return [...(this.#watchlist.all.get(key)?.spared ?? []), ...published];
+  }
+
+  /** The watched members that share a domain's fault. */
+  membersOf(domain: EndpointName): WatchedEndpoint[] {
+    const spared = new Set(this.sparedBy(domain).map(keyOfEndpoint));
+    return this.#watchlist.endpoints.filter(({ located }) => contains(domain, located) && !spared.has(located.key));
+  }
+
+  /** Finds only domains in one of these states. */
+  lookup(states: readonly string[] = ["suspect", "failing", "ejected"]): DomainLookup {
+    const domains = [...this.#suspects.values(), ...this.#verdicts.all]
+      .filter((each) => isDomain(each) && states.includes(each.state))
+      .map((name) => ({ name, spared: new Set(this.sparedBy(name).map(keyOfEndpoint)) }));
+    return (member) =>
+      domains.find(({ name, spared }) => contains(name, member) && !spared.has(keyOfEndpoint(member)))?.name;
+  }
+
+  /**
+   * Yields the domains that the new samples of `touched` concern, with their merged histories. The caller judges each before
+   * it takes the next, because a narrower domain would only repeat the finding about a wider one.
+   */
+  *concernedBy(touched: readonly WatchedEndpoint[], now: Millis): Generator<Watched> {
+    const known = [...this.#watchlist.all.values().map(({ name }) => name), ...this.#verdicts.all].filter(isDomain);
+    const doubted = known.filter((name) => this.isInDoubt(name) && touched.some((each) => concerns(name, each.name)));
+    const seen = new Map(doubted.map((name) => [keyOfEndpoint(name), name]));
+    for (const name of seen.values()) yield this.#merged(name, now);
+    const failed = touched.filter(
+      ({ history }) =>
+        history.hasBad && history.recent(now).some(({ isBad, at, ms }) => isBad && now - at - ms < IDLE_MS),
+    );
+    const endpoints = failed.length > 0 ? this.#watchlist.endpoints : [];
+    for (const { name, parts } of failed.flatMap(({ located }) => domainsOf(located))) {
+      if (seen.has(keyOfEndpoint(name))) continue;
+      seen.set(keyOfEndpoint(name), name);
+      const domainOf = this.lookup();
+      const members = endpoints.filter(({ located }) => contains(name, located));
+      const isCovered = members.every(({ located }) => isWider(domainOf(located), name, located));
+      const spared = isCovered ? null : sparedOf(members, parts, now);
+      if (!spared) continue;
+      this.#watchlist.watch(name).spared = spared.map((each) => each.name);
+      yield this.#merged(name, now);
+    }
+  }
+
+  /** Spares the members of a sick domain that serve again, and returns them. */
+  spareRepaired(domain: Watched, verdict: PassiveVerdict, now: Millis): EndpointName[] {
+    const repaired = repairedOf(this.membersOf(domain.name), verdict, now);
+    domain.spared = [...(domain.spared ?? []), ...repaired];
+    return repaired;
+  }
+
+  /** Tells the other hubs which members a verdict spares. */
+  publishSpared({ spared = [] }: Watched, verdict: PassiveVerdict, now: Millis): void {
+    for (const member of spared) {
+      const key = keyOfEndpoint(member);
+      const own = this.#verdicts.of(key);
+      if (!this.#verdicts.isSick(key) && (own?.since !== verdict.since || own.state !== "well"))
+        this.#verdicts.decide({ ...verdict, ...member, state: "well", ejections: 0 }, now);
+    }
+  }
+
+  #merged(name: EndpointName, now: Millis): Watched {
+    const members = this.membersOf(name);
+    const mergedOf = (part: "history" | "writes"): History =>
+      History.merged(
+        members.map((each) => each[part]),
+        now,
+      );
+    return Object.assign(this.#watchlist.watch(name), {
+      history: mergedOf("history"),
+      writes: mergedOf("writes"),
+      sampledAt: Math.max(0, ...members.map(({ sampledAt = 0 }) => sampledAt)),
+    });
+  }
+}
+
+/** Whether the first domain of `member` comes before the second in the order of `domainsOf`. */
+function isWider(first: EndpointName | undefined, second: EndpointName, member: LocatedEndpoint): boolean {
+  const keys = domainsOf(member).map(({ name }) => keyOfEndpoint(name));
+  return first !== undefined && keys.indexOf(keyOfEndpoint(first)) < keys.indexOf(keyOfEndpoint(second));
+}
 
 /**
  * Returns the members that have served while most others failed, or null if the members share no fault. Members without
  * samples are taken to share it, because finding out would cost a visitor for each of them.
  */
-export function sparedOf(
+function sparedOf(
   members: readonly WatchedEndpoint[],
   parts: readonly (keyof LocatedEndpoint)[],
   now: Millis,
@@ -42,15 +165,16 @@ export function sparedOf(
  * Returns the members of a sick domain that serve again although others do not. An ejected domain may get all its trials at
  * one member, so it returns as a whole unless others have failed meanwhile.
  */
-export function repairedOf(members: readonly WatchedEndpoint[], verdict: PassiveVerdict, now: Millis): EndpointName[] {
+function repairedOf(members: readonly WatchedEndpoint[], verdict: PassiveVerdict, now: Millis): EndpointName[] {
   const telling = members.map((member) =>
     tellingFor(verdict, member, now).filter(({ kind, isBad }) => isBad || !isFile(kind)),
   );
   const failedAt = telling.flat().reduce((latest, { at, isBad }) => (isBad ? Math.max(latest, at) : latest), 0);
   return members.flatMap(({ name }, at) => {
-    const latest = telling[at]?.slice(-RECOVERY.served) ?? [];
-    const isServing =
-      latest.length === RECOVERY.served && latest.every((each) => !each.isBad && each.at > verdict.since);
+    const own = telling[at] ?? [];
+    const needed = own.some(({ isBad }) => isBad) ? RECOVERY.served : LEAST_SERVED;
+    const latest = own.slice(-needed);
+    const isServing = latest.length === needed && latest.every((each) => !each.isBad && each.at > verdict.since);
     return isServing && (verdict.state === "failing" || latest.some((each) => each.at < failedAt)) ? name : [];
   });
 }
