@@ -12,8 +12,8 @@ const CLIENTS = Array.from({ length: 2_000 }, (_, i) => `client-${i}`);
 function world(splits: Splits) {
   const hub = hubView({ hubId: "h", at: PARIS });
   const catalog = new MemoryCatalog().putHub(hub);
-  const put = (id: string, version: string, record: object = {}) =>
-    catalog.putCluster(clusterView(id, { owner: "h", at: PARIS, service: { version }, record }));
+  const put = (id: string, version: string, record: object = {}, tags: string[] = []) =>
+    catalog.putCluster(clusterView(id, { owner: "h", at: PARIS, service: { version, tags }, record }));
   put("old", "1.9.0");
   put("new", "2.0.1");
   const router = routerOver(catalog, hub);
@@ -40,13 +40,29 @@ test("ROUTE-63: one client in twenty is sent to the new version, the others to t
   expect(ask(on("old")[0] as string).split).toEqual({ share: 0.95, kept: true });
 });
 
-test("ROUTE-63: the explanation names the split, and a request for a version bypasses it", () => {
+test("ROUTE-63: the explanation names the split, and a request for one version leaves its side", () => {
   const { ask, on } = world(canary(0.05));
   const client = on("old")[0] as string;
   const filtered = ask(client, { explain: true }).explain?.candidates.filter(({ eligible }) => !eligible);
   expect(filtered).toEqual([{ cluster_id: "new", eligible: false, filtered_by: "split" }]);
   const own = ask(client, { version: "2.x" });
-  expect([own.chosen.cluster_id, own.split]).toEqual(["new", undefined]);
+  expect([own.chosen.cluster_id, own.split?.kept]).toEqual(["new", false]);
+});
+
+test.each([
+  { tags: ["db"] },
+  { version: "*" },
+  { version: "1.x || 2.x" },
+  { exclude: ["other"] },
+  { strategy: "nearest" },
+  { strategy: "least_loaded" },
+  { strategy: "weighted" },
+  { sticky: "tenant" },
+])("ROUTE-63: a client with %j stays on its side", (filter) => {
+  const { ask, on, put } = world(canary(0.2));
+  put("old", "1.9.0", {}, ["db"]);
+  put("new", "2.0.1", {}, ["db"]);
+  expect(CLIENTS.filter((client) => ask(client, filter).chosen.cluster_id === "new")).toEqual(on("new"));
 });
 
 test("ROUTE-64: when all of one side are down, its clients go to the other, and the answer says so", () => {

@@ -54,14 +54,14 @@ export function hasRunningSplit(splits: Splits): boolean {
 }
 
 /**
- * Assigns the client to a part of the service's traffic split. A request for a version or tags gets no part, but it too
- * avoids the versions that are withheld, or that a rollout has replaced.
+ * Assigns the client to a part of the service's traffic split, whatever its filters are. The router leaves a side that
+ * has no cluster for the request. A question without a client only avoids withheld and replaced versions.
  */
 export function onItsSide(question: RouteQuestion, splits: Splits): RouteQuestion {
-  const { namespace, service, version, tags, decisionId } = question;
+  const { namespace, service, decisionId } = question;
   const arms = armsOf(splits, namespace ?? DEFAULT_NAMESPACE, service);
   if (!arms) return question;
-  const part = version === null && tags.length === 0 ? (question.part ?? partOf(service, decisionId)) : null;
+  const part = question.part ?? partOf(service, decisionId);
   if (part === null) return { ...question, side: unheldSide(arms) };
   let upTo = 0;
   const arm = arms.findIndex(({ share }) => {
