@@ -96,7 +96,7 @@ function positionOf(text: string): Coordinates | null {
     : null;
 }
 
-/** Whether the caller influences which cluster it gets. */
+/** Whether the caller influences which cluster it gets. That matters only for plain `/proxy`, which anybody may call. */
 export function isSteered(query: RouteQuery): boolean {
   return setsAny(query, STEERING);
 }

@@ -2,6 +2,7 @@
 
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { WithheldBy } from "../../hub-core/catalog/routing/index.ts";
+import { cohortOf } from "../../hub-core/services/canary/marks.ts";
 import type { Sample } from "../../hub-core/services/traffic/samples.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import type { AttemptEnd, Outcome } from "../../lib/proxy/failover.ts";
@@ -122,10 +123,11 @@ export class SiteSource implements VisitSource, HealthSource {
   count(status: number, tried: readonly ClusterId[], tookMs: DurationMs): void {
     const { namespace, service } = this.trail;
     const { name: site, pass } = this.#site;
-    const { origin } = this.#visit;
+    const { origin, method } = this.#visit;
+    const cohort = this.hasCanary() ? cohortOf(method) : 0;
     const now = Date.now();
     // Errors that the team meets during maintenance must not raise an alarm afterwards.
-    if (!pass) this.#follower.traffic.count({ namespace, service, site, tried, status, tookMs, origin }, now);
+    if (!pass) this.#follower.traffic.count({ namespace, service, site, cohort, tried, status, tookMs, origin }, now);
     this.#countedAt = now;
     this.reportTrouble(now);
   }
@@ -133,7 +135,9 @@ export class SiteSource implements VisitSource, HealthSource {
   countBroken(cluster: ClusterId): void {
     const { namespace, service } = this.trail;
     const { name: site, pass } = this.#site;
-    if (!pass) this.#follower.traffic.countBroken({ namespace, service, site, cluster }, this.#countedAt ?? Date.now());
+    const cohort = this.hasCanary() ? cohortOf(this.#visit.method) : 0;
+    if (!pass)
+      this.#follower.traffic.countBroken({ namespace, service, site, cohort, cluster }, this.#countedAt ?? Date.now());
   }
 
   reportUnreachable(target: Target): void {

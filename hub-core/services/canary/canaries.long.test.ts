@@ -9,6 +9,7 @@ import { EMPTY, HubWorld, type WorldHub } from "../../hub/hub-world.test-helper.
 import type { Canary } from "../canary/answers.ts";
 import { TrafficOutbox } from "../traffic/batches.ts";
 import { noFigures } from "../traffic/figures.ts";
+import { cohortOf } from "./marks.ts";
 import { CANARY_SLOTS } from "./records.ts";
 
 const TWO: readonly WorldHub[] = [
@@ -22,17 +23,30 @@ const DAY = 86_400_000;
 
 const codeOf = (reply: Reply): string => (reply.ok ? "ok" : reply.problem.code);
 
+/** Visits that are reported together. The `part` of the split, in percent, decides which version gets them. */
+interface Visits {
+  readonly part: number;
+  readonly count?: number;
+  readonly method?: string;
+  readonly key?: string | undefined;
+  /** The versions that answer them with 500. */
+  readonly failsAt?: string;
+  readonly tookMs?: number;
+  readonly isSteered?: boolean;
+  readonly hub?: HubId;
+}
+
 /** The cluster `web-N` has version N. */
 class Lab {
   readonly world: HubWorld;
   readonly api: Applier;
   #calls = 0;
 
-  constructor(hubs = TWO) {
+  constructor(hubs = TWO, versions = ["1", "2"]) {
     this.world = new HubWorld(hubs);
     this.api = new Applier(this.world);
     this.world.run(4_000);
-    for (const version of ["1", "2"]) this.register(version);
+    for (const version of versions) this.register(version);
   }
 
   register(version: string, clusterId = `web-${version}`, at = "west"): void {
@@ -87,6 +101,30 @@ class Lab {
       }
       this.world.run(1_000);
     }
+  }
+
+  /** Reports visits until the canary ends, and returns the states and shares through which it has gone. */
+  visit(rounds: number, visitsIn: (round: number) => Visits[], roundMs = 1_000): string {
+    const seen = new Set<string>();
+    for (let round = 0; round <= rounds; round++) {
+      const { state, percent, waiting } = this.status() as Canary;
+      seen.add(state === "running" ? `${percent}` : state);
+      if (state !== "running" || round === rounds) break;
+      for (const [hub, all] of Map.groupBy(visitsIn(round), ({ hub = "west" }) => hub)) {
+        const outbox = new TrafficOutbox(() => `edge ${++this.#calls}`);
+        for (const { part, count = 10, method = "GET", key, failsAt = "", tookMs = 1, isSteered } of all) {
+          const version = part < percent && waiting?.reason !== "clusters" ? "2" : "1";
+          const marks = { isVisit: true, isSteered, cohort: cohortOf(method, key) };
+          const answer = { tried: [`web-${version}`], status: failsAt.includes(version) ? 500 : 200, tookMs };
+          for (let i = 0; i < count; i++)
+            outbox.count({ ...WEB, site: "", origin: "DE", ...marks, ...answer }, this.world.now);
+        }
+        const sync = { counts: { counters: [], histograms: [] }, decisions: [], mirror: null, revokedDigest: null };
+        this.api.send(hub, { kind: "edge-sync", ...sync, traffic: outbox.next() });
+      }
+      this.world.run(roundMs);
+    }
+    return [...seen].join(" ");
   }
 
   /** The clusters that 20 clients from all parts of the split get. */
@@ -473,4 +511,98 @@ test("CANARY-11: a stop that misses a release is recorded, and names the version
   expect(lab.status()).toMatchObject({ stop_effect: "no_clients", summary: expect.stringContaining("get errors") });
   for (const clusterId of ["web-1", "web-2"]) lab.api.ask("west", { kind: "cluster-remove", clusterId });
   expect(lab.status()?.stop_effect).toBe("last_resort");
+});
+
+const READS: Visits[] = [5, 30, 70].map((part) => ({ part, count: 50 }));
+const WRITE = { count: 1, method: "POST" };
+/** Each of these keys has a cohort of its own. */
+const [ACME, BOLT, CORE] = new Map(["a", "b", "c", "d", "e", "f"].map((key) => [cohortOf("GET", key), key])).values();
+
+function started(versions?: string[]): Lab {
+  const lab = new Lab(TWO, versions);
+  lab.start();
+  return lab;
+}
+
+test.each([
+  ["2", "10 stopped"],
+  ["", "10 50 promoted"],
+])("CANARY-13: one request in 150 is a write that fails at version '%s', and reads fail at both", (failsAt, course) => {
+  const noise = [5, 30, 70].map((part) => ({ part, count: 3, failsAt: "12" }));
+  const write = (round: number): Visits => ({ ...WRITE, part: round % 2 ? 70 : 5, failsAt });
+  expect(started().visit(60, (round) => [...READS, ...noise, write(round)])).toBe(course);
+});
+
+test("CANARY-13: no hub promotes a version before it has served a write, even if only one hub sees writes", () => {
+  const lab = started();
+  const visits = (failsAt = "") => [...READS, { ...WRITE, part: 70, hub: "east", failsAt }];
+  const withReads = (all: Visits[]) => [...all, ...READS.map((each) => ({ ...each, hub: "east" }))];
+  expect(lab.visit(15, () => withReads(visits()))).toBe("10 50");
+  expect(lab.status("east")?.waiting?.detail).toBe("the new version has not served a write yet");
+  expect(lab.status("west")?.waiting?.detail).toBe("the hub east has not finished this step");
+  // The only writer is beyond every share, so it reaches the new version in a further step.
+  expect(lab.visit(60, () => withReads(visits("2")), 20_000)).toBe("50 100 stopped");
+});
+
+test.each([
+  ["on the old side", [70, 80], "", "10 50 100 promoted"],
+  ["on the old side", [70, 80], "2", "10 50 100 stopped"],
+  ["on the new side", [1, 2], "", "10 50 promoted"],
+  ["on the new side", [1, 2], "2", "10 stopped"],
+  ["on both sides", [30, 80], "", "10 50 promoted"],
+  ["on both sides", [30, 80], "2", "10 50 stopped"],
+])("CANARY-15: a canary ends with two keys %s, at %j, that fail at version '%s'", (_, parts, failsAt, course) => {
+  const tenants = parts.map((part, at) => ({ part, key: at ? ACME : BOLT, failsAt }));
+  expect(started().visit(60, () => tenants)).toBe(course);
+});
+
+test("CANARY-15: the status says that no key is within the share", () => {
+  const lab = started();
+  lab.visit(2, () => [{ part: 70, key: ACME, count: 20 }]);
+  expect(lab.status()?.waiting?.detail).toMatch(/^no sticky key is within the share/);
+});
+
+test.each([
+  ["fails", { failsAt: "12" }],
+  ["is slow", { tookMs: 5_000, count: 1 }],
+])("CANARY-14: a key that %s at both versions does not stop a good one", (_, fault) => {
+  const odd = { part: 5, key: ACME, ...fault };
+  const others = [30, 70].map((part) => ({ part, key: part < 50 ? BOLT : CORE, count: 30 }));
+  const known = started(["1"]);
+  known.visit(6, () => [odd, ...others]);
+  known.register("2");
+  expect(known.visit(60, () => [odd, ...others])).toBe("10 50 promoted");
+  // The old version has not seen the key, but the new one serves another.
+  const beside = [odd, ...others, { ...others[0], part: 6 }];
+  expect(started().visit(60, () => beside)).toBe("10 50 promoted");
+});
+
+test("CANARY-14: a key that fails only at the new version stops it, although others are served", () => {
+  const lab = started(["1"]);
+  const tenants = [
+    { part: 5, key: ACME, failsAt: "2" },
+    { part: 6, key: BOLT },
+    { part: 70, key: CORE },
+  ];
+  lab.visit(2, () => tenants);
+  lab.register("2");
+  expect(lab.visit(60, () => tenants)).toBe("10 stopped");
+});
+
+test.each([
+  ["has a sticky key", { key: ACME }],
+  ["cannot reach the new version", { isSteered: true }],
+])("CANARY-14: a failing tenant that %s hides no failure of the new version", (_, marks) => {
+  const failing = { part: 99, count: 100, failsAt: "12", ...marks };
+  const others = [5, 70].flatMap((part) => [
+    { part, key: CORE },
+    { part, key: CORE, count: 4, failsAt: "2" },
+  ]);
+  expect(started().visit(60, () => [failing, ...others])).toMatch(/ stopped$/);
+});
+
+test("CANARY-3: requests that could reach only one version promote nothing, and the status says so", () => {
+  const lab = started();
+  expect(lab.visit(12, () => READS.map((each) => ({ ...each, key: ACME, isSteered: true })))).toBe("10");
+  expect(lab.status()?.waiting?.detail).toMatch(/0 of 20 .* filter allows only one version are not compared$/);
 });

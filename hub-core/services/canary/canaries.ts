@@ -14,8 +14,9 @@ import { isCurrent } from "../traffic/figures.ts";
 import type { TrafficRow } from "../traffic/rows.ts";
 import type { Sample } from "../traffic/samples.ts";
 import { announcementOf, type Canary, canaryOf } from "./answers.ts";
-import { addFindings, Comparison, NO_FINDINGS, type Observed } from "./comparison.ts";
-import { CANARY_SLOTS, type CanaryRecord, canaryRecord, type Run } from "./records.ts";
+import { Cohorts, type Marked, PATIENCE_MS } from "./cohorts.ts";
+import { addFindings, Comparison, NO_FINDINGS } from "./comparison.ts";
+import { CANARY_SLOTS, type CanaryRecord, canaryRecord, MAX_STEPS, type Run } from "./records.ts";
 import { type CanaryAnswers, type CanaryRequest, runAfter, type ServiceName } from "./requests.ts";
 import { awaitsClusters } from "./restore.ts";
 import {
@@ -29,7 +30,7 @@ import {
   splitOf,
   supersedes,
 } from "./run.ts";
-import { causeToStop, findingsIn, type Wait, waitOf } from "./verdict.ts";
+import { causeToStop, fewestCompared, findingsIn, type Wait, waitOf } from "./verdict.ts";
 import { VisitorComparison } from "./visitors.ts";
 
 export interface CanariesOptions {
@@ -56,6 +57,9 @@ interface Entry {
   readonly copies: Map<HubId, CanaryRecord>;
   comparison: Comparison | null;
   visitors: VisitorComparison;
+  cohorts: Cohorts;
+  /** True if comparable requests have been reported since the last review. */
+  hasCounted: boolean;
   /** True if a period has ended since the last review. */
   hasCompared: boolean;
   publishedAt: Millis;
@@ -71,6 +75,12 @@ const DOUBTFUL: Wait = {
   reason: "traffic",
   detail: "the new version answers most requests with a 4xx, or does not finish them",
 };
+
+const DOUBTED: Readonly<Record<"writes" | "keys", Wait>> = {
+  writes: { reason: "traffic", detail: "the new version fails, refuses or delays most of its writes" },
+  keys: { reason: "traffic", detail: "the new version fails, refuses or delays most requests of its sticky keys" },
+};
+const NO_WRITE: Wait = { reason: "traffic", detail: "the new version has not served a write yet" };
 
 export class Canaries {
   readonly #o: CanariesOptions;
@@ -127,7 +137,9 @@ export class Canaries {
       const own = entry?.copies.get(this.#o.self);
       if (!entry || !own || entry.run.state !== "running") continue;
       entry.comparison ??= new Comparison(entry.run.slowMs);
-      const observed = this.#observed(entry.run, ofService, now);
+      const observed = entry.cohorts.sift(this.#observed(entry.run, ofService, now), entry.comparison.slowMs, now);
+      entry.hasCounted ||= observed.length > 0;
+      if (entry.hasCounted) this.#nextAt = 0;
       for (const { side, figures } of observed) entry.visitors.count(side, figures);
       const found = entry.comparison.add(observed, now);
       if (!found && own.report.hasTraffic) continue;
@@ -161,13 +173,13 @@ export class Canaries {
     if (request.kind === "canary-list") {
       const isAsked = ({ run: { namespace, service } }: Entry): boolean =>
         isListed(namespace, request) && service === (request.service ?? service);
-      const canaries = inForce.filter(isAsked).map((entry) => this.#describe(entry));
+      const canaries = inForce.filter(isAsked).map((entry) => this.#describe(entry, ctx.now));
       return answered({ canaries: canaries.sort((a, b) => b.started_at.localeCompare(a.started_at)) });
     }
     const known = this.#entries.get(splitKey(request));
     const next = runAfter(request, {
       current: known?.run,
-      compared: known ? this.#describe(known).compared : NO_FINDINGS.compared,
+      compared: known ? this.#describe(known, ctx.now).compared : NO_FINDINGS.compared,
       others: inForce.filter((entry) => entry !== known).length,
       catalog: this.#o.catalog,
       configured: this.#o.configured(),
@@ -178,7 +190,7 @@ export class Canaries {
     if (!next.ok) return next;
     const entry = this.#entryFor(next.value);
     if (next.value !== known?.run) this.#change(entry, next.value, ctx);
-    return answered(this.#describe(entry));
+    return answered(this.#describe(entry, ctx.now));
   }
 
   /** True if the version has lost a canary that is cleared, and that therefore no longer keeps clients from it. */
@@ -207,7 +219,9 @@ export class Canaries {
       this.#follow(entry, ctx);
       if (entry.run.state === "running") this.#judge(entry, ctx);
       if (entry.run.state === "promoted") this.#clearIfAlone(entry, ctx);
-      nextAt = Math.min(nextAt, entry.publishAt, this.#stepEnd(entry) ?? NEVER);
+      const endsAt = this.#stepEnd(entry) ?? NEVER;
+      // A step that is held may be released by the mere passing of time.
+      nextAt = Math.min(nextAt, entry.publishAt, endsAt > ctx.now ? endsAt : ctx.now + REPORT_MS);
     }
     this.#nextAt = nextAt;
   }
@@ -222,9 +236,12 @@ export class Canaries {
     const { since } = own.report;
     // After the clock was set back, the step would last until it has caught up.
     const begins = since === null ? this.#mayBegin(entry.run) : endsAt !== null && since > now;
+    const isOver = own.report.isComplete || (endsAt !== null && endsAt <= now);
+    // Other hubs may not see the requests that give this one a reason to wait, but they wait for its report.
+    const isComplete = isOver && !this.#holdOf(entry, now);
     if (begins) this.#publish(entry, { ...own, report: { ...own.report, since: now } }, ctx);
-    else if (endsAt !== null && endsAt <= now)
-      this.#publish(entry, { ...own, report: { ...own.report, isComplete: true } }, ctx);
+    else if (isComplete !== own.report.isComplete)
+      this.#publish(entry, { ...own, report: { ...own.report, isComplete } }, ctx);
     else if (entry.publishAt <= now) this.#publish(entry, own, ctx);
   }
 
@@ -235,28 +252,57 @@ export class Canaries {
 
   #judge(entry: Entry, ctx: Context): void {
     const { self, catalog, isSynced, announce } = this.#o;
-    const { run, copies, hasCompared } = entry;
+    const { run, copies, cohorts, hasCompared, hasCounted } = entry;
     entry.hasCompared = false;
+    entry.hasCounted = false;
     const findings = findingsIn(run, copies);
-    const { proof, isDoubtful } = entry.visitors;
+    const proof = entry.visitors.proof ?? cohorts.proof(ctx.now);
     const cause = proof ? "errors" : causeToStop(run, findings);
     const ended = { changedAt: ctx.now, result: proof ?? findings.compared };
     if (cause) {
       this.#change(entry, { ...run, ...ended, state: "stopped", cause }, ctx);
       return announce(announcementOf(entry.run, ended.result), ctx);
     }
-    // Only a hub that has just compared requests advances, so that old counts are never enough.
-    if (!hasCompared || !isSynced(ctx.now) || waitOf(run, copies, catalog, self)) return;
-    if (isDoubtful) return;
-    const step = run.step + 1;
-    const isLast = step >= run.steps.length - 1;
-    this.#change(
-      entry,
-      isLast
-        ? { ...run, ...ended, step, state: "promoted", replaced: replacedBy(run, catalog) }
-        : { ...run, step, changedAt: ctx.now },
-      ctx,
-    );
+    // Only a hub that has just got requests advances, so that old counts are never enough.
+    if (!hasCounted || !isSynced(ctx.now) || entry.visitors.isDoubtful) return;
+    const side = this.#onlySide(entry, ctx.now);
+    if (!hasCompared && !side) return;
+    const wait = waitOf(run, copies, catalog, self, side !== null);
+    // Its writers may all be on the old side.
+    const lacksWrite = this.#holdOf(entry, ctx.now) === NO_WRITE && this.#isOverdue(entry, ctx.now);
+    if (wait && !(lacksWrite && wait.reason === "time")) return;
+    const next = { ...run, step: run.step + 1, changedAt: ctx.now };
+    if (!promotesNext(run)) this.#change(entry, next, ctx);
+    else if (side !== "old" && !lacksWrite)
+      this.#change(entry, { ...next, ...ended, state: "promoted", replaced: replacedBy(run, catalog) }, ctx);
+    else this.#change(entry, { ...next, steps: [...run.steps, 100] }, ctx);
+  }
+
+  /** The side that has all comparable requests, if no further ones would allow a comparison (CANARY-15). */
+  #onlySide(entry: Entry, now: Millis): "old" | "new" | null {
+    const { run, copies, cohorts } = entry;
+    if (percentOf(run) === 100) return cohorts.newRequests >= run.minRequests ? "new" : null;
+    const side = cohorts.sideOfAllKeys(run.minRequests, run.everyMs, now);
+    if (side !== "old") return side;
+    if (promotesNext(run) && !mayAddStep(run)) return null;
+    // A hub that has keys on both sides can end the step without adding one.
+    if (fewestCompared(run, copies) >= run.minRequests && !this.#isOverdue(entry, now)) return null;
+    // The keys of an ejected version are on the old side too.
+    return serversUnder(run, this.#o.catalog).some(({ canary, isEligible }) => canary && isEligible) ? side : null;
+  }
+
+  /** Why this hub does not report the step as complete, although its time may be over (CANARY-13). */
+  #holdOf(entry: Entry, now: Millis): Wait | null {
+    const { run, cohorts } = entry;
+    if (run.state !== "running") return null;
+    const doubted = cohorts.doubted(now);
+    if (doubted) return DOUBTED[doubted];
+    if (!promotesNext(run) || !cohorts.awaitsWrite(now)) return null;
+    return mayAddStep(run) || !this.#isOverdue(entry, now) ? NO_WRITE : null;
+  }
+
+  #isOverdue({ run, copies }: Entry, now: Millis): boolean {
+    return now >= (copies.get(this.#o.self)?.report.since ?? NEVER) + run.everyMs + PATIENCE_MS;
   }
 
   /** Without the old version the split has no purpose, and it would keep clients from the next version. */
@@ -286,8 +332,14 @@ export class Canaries {
   }
 
   #adopt(entry: Entry, run: Run): void {
-    if (run.state !== "running" || !isSameRun(run, entry.run)) entry.comparison = null;
-    if (!isSameStep(run, entry.run)) entry.visitors = new VisitorComparison();
+    if (run.state !== "running" || !isSameRun(run, entry.run)) {
+      entry.comparison = null;
+      entry.cohorts = new Cohorts();
+    }
+    if (!isSameStep(run, entry.run)) {
+      entry.visitors = new VisitorComparison();
+      entry.cohorts.beginStep();
+    }
     entry.run = run;
     this.#splits = null;
   }
@@ -333,6 +385,8 @@ export class Canaries {
       copies: new Map(),
       comparison: null,
       visitors: new VisitorComparison(),
+      cohorts: new Cohorts(),
+      hasCounted: false,
       hasCompared: false,
       publishedAt: 0,
       publishAt: NEVER,
@@ -358,19 +412,48 @@ export class Canaries {
     return report.since + run.everyMs;
   }
 
-  #observed(run: Run, rows: readonly TrafficRow[], now: Millis): Observed[] {
+  #observed(run: Run, rows: readonly TrafficRow[], now: Millis): Marked[] {
     return rows.flatMap((figures) => {
       const cluster = this.#o.catalog.cluster(figures.cluster);
-      const side = cluster && !figures.isSteered && isCurrent(figures, now) ? sideOf(run, cluster) : null;
-      return cluster && side ? [{ side, region: cluster.record.region, figures }] : [];
+      const side = cluster && isCurrent(figures, now) ? sideOf(run, cluster) : null;
+      const { cohort = 0, isSteered = false, isVisit } = figures;
+      // A caller of plain `/proxy` that picks its cluster must not change what counts as usual.
+      if (!cluster || !side || (isSteered && !isVisit)) return [];
+      return [{ side, region: cluster.record.region, figures, cohort, isSteered }];
     });
   }
 
-  #describe(entry: Entry): Canary {
+  #waitOf(entry: Entry, now: Millis): Wait {
+    const { run, copies, cohorts, visitors } = entry;
+    const side = this.#onlySide(entry, now);
+    const wait = waitOf(run, copies, this.#o.catalog, this.#o.self, side !== null);
+    if (wait?.reason === "clusters") return wait;
+    if (wait?.reason === "traffic" && cohorts.hasSteered)
+      return { ...wait, detail: `${wait.detail}. Visits whose filter allows only one version are not compared` };
+    if (wait && wait.reason !== "time") return wait;
+    const hold = this.#holdOf(entry, now);
+    if (hold) return hold;
+    if (side === "old")
+      return {
+        reason: "traffic",
+        detail: "no sticky key is within the share, so the next step follows without a comparison",
+      };
+    return wait ?? (visitors.isDoubtful ? DOUBTFUL : NO_TRAFFIC);
+  }
+
+  #describe(entry: Entry, now: Millis): Canary {
     const { run, copies } = entry;
-    const otherwise = entry.visitors.isDoubtful ? DOUBTFUL : NO_TRAFFIC;
-    const waiting = run.state === "running" ? (waitOf(run, copies, this.#o.catalog, this.#o.self) ?? otherwise) : null;
+    const waiting = run.state === "running" ? this.#waitOf(entry, now) : null;
     const compared = run.result ?? findingsIn(run, copies).compared;
     return canaryOf(run, { compared, waiting, endsAt: this.#stepEnd(entry) }, serversUnder(run, this.#o.catalog));
   }
+}
+
+function promotesNext({ step, steps }: Run): boolean {
+  return step + 2 >= steps.length;
+}
+
+/** A further step at 100 % moves all clients, as the promotion would, but can still stop the version. */
+function mayAddStep(run: Run): boolean {
+  return percentOf(run) < 100 && run.steps.length < MAX_STEPS;
 }

@@ -42,6 +42,11 @@ export class Comparison {
     this.#slowMs = slowMs ?? SLOW_MARGIN_MS;
   }
 
+  /** A request that takes longer is slow. */
+  get slowMs(): DurationMs {
+    return this.#slowMs;
+  }
+
   /** A period ends as soon as both versions have had requests. Returns its findings then, and otherwise null. */
   add(observed: readonly Observed[], now: Millis): Findings | null {
     if (Math.abs(now - this.#openedAt) > LONGEST_PERIOD_MS) this.#period.clear();
@@ -96,7 +101,7 @@ export function addFindings(a: Findings, b: Findings): Findings {
  * Counts each request for the cluster that it tried first. Otherwise a page that fails in both versions would count
  * against the new one for all visitors, because their retries end there.
  */
-function countsOf(figures: Figures, slowMs: DurationMs): Counts {
+export function countsOf(figures: Figures, slowMs: DurationMs): Counts {
   const { failovers, latency, retries = { attempts: 0, failed: 0 } } = figures;
   let slow = 0;
   for (const bucket in latency) if (Number(bucket) > slowMs) slow += latency[bucket] as number;

@@ -31,8 +31,13 @@ export function causeToStop(run: Run, { errors, latency }: Findings): "errors" |
   return isConclusive(latency, tests) ? "latency" : null;
 }
 
-/** Returns null if nothing is missing for the next step (CANARY-5). */
-export function waitOf(run: Run, copies: Copies, catalog: CatalogView, self: HubId): Wait | null {
+export function fewestCompared(run: Run, copies: Copies): number {
+  const { compared } = findingsIn(run, copies);
+  return Math.min(compared.old.requests, compared.new.requests);
+}
+
+/** Returns null if nothing is missing for the next step (CANARY-5). With `isOneSided`, no comparison is awaited. */
+export function waitOf(run: Run, copies: Copies, catalog: CatalogView, self: HubId, isOneSided = false): Wait | null {
   const { version, minRequests } = run;
   const clusters = clustersOn("new", run, catalog);
   const failing = clusters.find(({ record }) => record.state === "critical")?.record.clusterId;
@@ -48,9 +53,8 @@ export function waitOf(run: Run, copies: Copies, catalog: CatalogView, self: Hub
   });
   if (lost) return { reason: "hubs", detail: `the counts of the region ${lost.region} are missing` };
 
-  const { compared } = findingsIn(run, copies);
-  const fewest = Math.min(compared.old.requests, compared.new.requests);
-  if (fewest < minRequests) {
+  const fewest = fewestCompared(run, copies);
+  if (fewest < minRequests && !isOneSided) {
     const detail = `too little traffic, ${fewest} of ${minRequests} requests for each version have been compared`;
     return { reason: "traffic", detail };
   }
@@ -62,5 +66,5 @@ export function waitOf(run: Run, copies: Copies, catalog: CatalogView, self: Hub
   if (!isComplete(self)) return { reason: "time", detail: "the step has not lasted long enough" };
   // A lean hub gets no traffic, and may not see that the version is deployed.
   const late = live.find((hub) => !isLean(hub) && !isComplete(hub.hubId));
-  return late ? { reason: "hubs", detail: `the counts of the hub ${late.hubId} are missing` } : null;
+  return late ? { reason: "hubs", detail: `the hub ${late.hubId} has not finished this step` } : null;
 }

@@ -4,6 +4,7 @@ import { BoundedMap } from "../../../../hub-core/base/bounded-map.ts";
 import type { ClusterId } from "../../../../hub-core/base/types.ts";
 import { armsOf, type WithheldBy, withheldBy } from "../../../../hub-core/catalog/routing/index.ts";
 import { clustersServing } from "../../../../hub-core/catalog/view/service-health.ts";
+import { cohortOf } from "../../../../hub-core/services/canary/marks.ts";
 import { reachesBoth } from "../../../../hub-core/services/canary/reach.ts";
 import { ServiceClusters } from "../../../../hub-core/services/serving/serving.ts";
 import { filterOf, type VisitorFilter } from "../../../../hub-core/services/serving/visitor-filter.ts";
@@ -23,6 +24,7 @@ import { pinnedAtEdge, standingAtEdge } from "./sessions.ts";
 /** The parts of the request's source that this one reads. */
 interface Request {
   readonly trail: Trail;
+  readonly method: string;
   readonly stats: ServiceStats;
   /** Undefined until the router has named a cluster. */
   readonly destinations: Destinations | undefined;
@@ -94,6 +96,15 @@ export class EdgeHealth implements HealthSource {
     return this.hasCanary() && !this.#reachesBoth(all) ? { filter, isSteered: true } : { filter };
   }
 
+  /** How a running canary treats the visit's figures. */
+  get canaryMarks(): { readonly isSteered?: boolean; readonly cohort?: number } {
+    if (!this.hasCanary()) return {};
+    return {
+      isSteered: this.restriction?.isSteered ?? false,
+      cohort: cohortOf(this.#request.method, this.#query.sticky),
+    };
+  }
+
   get watchesReads(): boolean {
     return this.#env.feature?.findings.usual_times !== undefined;
   }
@@ -146,7 +157,8 @@ export class EdgeHealth implements HealthSource {
 
   countBroken(cluster: ClusterId): void {
     const { namespace, service } = this.#request.trail;
-    this.#env.feature?.traffic.countBroken({ namespace, service, site: "", cluster, isVisit: true }, Date.now());
+    const series = { namespace, service, site: "", cluster, isVisit: true, ...this.canaryMarks };
+    this.#env.feature?.traffic.countBroken(series, Date.now());
     this.keepFresh();
   }
 

@@ -4,14 +4,9 @@ import { MIN_FEED_INTERVAL_MS } from "../../../../hub-core/base/config/proxy-lim
 import type { Problem } from "../../../../hub-core/base/problem.ts";
 import { reportDelayMs } from "../../../../hub-core/base/time/freshness.ts";
 import type { ClusterId, DurationMs } from "../../../../hub-core/base/types.ts";
-import {
-  armsOf,
-  findObstacles,
-  listCandidates,
-  noActiveCluster,
-  type RouteAnswer,
-  type RouteQuestion,
-} from "../../../../hub-core/catalog/routing/index.ts";
+import { noActiveCluster, type RouteAnswer, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
+import { isServed, ServiceClusters } from "../../../../hub-core/services/serving/serving.ts";
+import { filterOf, NO_FILTER } from "../../../../hub-core/services/serving/visitor-filter.ts";
 import type { Target } from "../../../../lib/proxy/candidates.ts";
 import { isSteered, type ProxyCall, spillableOf } from "../../../../lib/proxy/constraints.ts";
 import { isOfCloudflare } from "../../../../lib/proxy/ending.ts";
@@ -76,6 +71,10 @@ export class EdgeSource implements VisitSource {
       ...(isPublic && c.env.tunnels && { tunnels: true }),
     };
     this.health = isVisit ? new EdgeHealth(c.env, this, call.query, reachFor(c.env, isPublic)) : undefined;
+  }
+
+  get method(): string {
+    return this.#asked.visit.method;
   }
 
   get stats(): ServiceStats {
@@ -156,14 +155,11 @@ export class EdgeSource implements VisitSource {
     const { namespace, service } = trail;
     const { feature } = this.#c.env;
     if (isVisit) feature?.visited({ namespace, service, question, visitor: stickyKeyOf(visit), status, tried });
-    const isFiltered = isSteered(call.query);
-    // Healthy standbys do not help a caller that only the active cluster may serve.
-    const lacksActive = !isFiltered && feature?.rules?.isSingleActive(namespace, service);
-    // The client chooses the service and the namespace, so a request counts only if the catalog has them.
-    const isCounted = tried.length > 0 || (status === 503 && (lacksActive || (await this.#isDown())));
+    // A caller of plain `/proxy` may be anybody, so one that picks its cluster affects neither a canary nor an alert.
+    const isPicked = !isVisit && isSteered(call.query);
+    const shortage = tried.length === 0 && status === 503 ? await this.#shortageOf(isPicked) : null;
     // A visitor's error has only an id, under which an operator must find the reason.
-    if (!isCounted) return this.health?.reportTrouble();
-    const isPicked = isFiltered || (call.position !== null && rules.positionSteers);
+    if (tried.length === 0 && !shortage) return this.health?.reportTrouble();
     feature?.proxied({
       namespace,
       service,
@@ -171,7 +167,9 @@ export class EdgeSource implements VisitSource {
       status,
       tried,
       tookMs,
-      isSteered: isPicked,
+      // The filter may be mistyped, so such a visit must raise no error rate.
+      isSteered: isPicked || shortage === "none" || (call.position !== null && rules.positionSteers),
+      ...(tried.length > 0 && this.health?.canaryMarks),
       isVisit,
       country: cf?.country,
     });
@@ -182,13 +180,23 @@ export class EdgeSource implements VisitSource {
     return problem;
   }
 
-  /** A client that asks for a version which does not exist gets 503 too. That must not make a healthy service look broken. */
-  async #isDown(): Promise<boolean> {
+  /**
+   * Why no cluster was tried: those that the request allows are `down`, or a visit's filter fits `none`. Null if the request
+   * must not count, because a client can invent services and namespaces, and a caller of plain `/proxy` also filters.
+   */
+  async #shortageOf(isPicked: boolean): Promise<"down" | "none" | null> {
     const { namespace, service } = this.trail;
-    const held = await this.#c.env.mirrored(service);
-    if (!held) return false;
-    const clients = { arms: armsOf(held.splits, namespace, service) ?? [], active: undefined, now: null };
-    const obstacles = findObstacles(listCandidates(held.mirror, { namespace, service }), clients);
-    return obstacles.length > 0 && !obstacles.includes(null);
+    const { env } = this.#c;
+    const filter = this.#asked.isVisit ? filterOf(this.#asked.question) : NO_FILTER;
+    // Healthy standbys do not help a caller that only the active cluster may serve.
+    const lacksActive = !isPicked && env.feature?.rules?.isSingleActive(namespace, service) === true;
+    if (lacksActive && filter.length === 0) return "down";
+    const held = await env.mirrored(service);
+    if (!held) return null;
+    const state = { catalog: held.mirror, splits: held.splits, activeOf: () => undefined };
+    const clusters = new ServiceClusters(state, namespace, service);
+    const servers = clusters.serversFor(filter);
+    if (servers.length === 0) return clusters.allowedBy(NO_FILTER).length > 0 ? "none" : null;
+    return lacksActive || !isServed(servers) ? "down" : null;
   }
 }
