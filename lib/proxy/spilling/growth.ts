@@ -15,6 +15,9 @@ const SOON = 2;
 const TELLING_STEPS = 3;
 /** A step is refuted by an answer that had this many times as many requests ahead, and took no longer. */
 const REFUTING_PLACES = 2;
+/** A queue begins with steps below this time, so they count twice. Slow work leaves them by a leap, which cancels them. */
+const SMALL_STEP_MS: DurationMs = 900;
+const LEAP = 1.7;
 const STEP_LASTS_MS: DurationMs = 30_000;
 
 export class Growth {
@@ -51,7 +54,9 @@ export class Growth {
     const middleMs = above[ANSWERS_PER_STEP >> 1]?.ms ?? ms;
     const highest = Math.max(...above.map((each) => each.place));
     const isProportional = middleMs / highest <= (MOST_DISPROPORTION * this.#step.ms) / this.#place;
-    if (isProportional || now - this.#roseAt < SOON * middleMs) this.#steps += 1;
+    if (middleMs < SMALL_STEP_MS) this.#steps += 2;
+    else if (middleMs > LEAP * this.#step.ms && this.#step.ms < SMALL_STEP_MS) this.#steps = 1;
+    else if (isProportional || now - this.#roseAt < SOON * middleMs) this.#steps += 1;
     this.#roseAt = now;
     this.#step = { ms: middleMs, place: highest, at: now };
     this.#place = highest;
