@@ -80,7 +80,7 @@ test("SERVE-5: the only copy in the EU has no replacement once EU tenants visit,
   expect(stranded(iad)).toEqual(["jurisdiction eu"]);
   expect(stranded({ ...fra, jurisdiction: "us" }, iad)).toEqual(["jurisdiction eu"]);
   expect(stranded(fra)).toEqual([]);
-  expect(planWindow("fra")).toContain("api for visitors with jurisdiction eu");
+  expect(planWindow("fra")).toContain("api for visits with jurisdiction eu");
 });
 
 test("SERVE-5: two windows do not take both copies of a filter in use", () => {

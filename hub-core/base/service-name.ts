@@ -12,9 +12,9 @@ export function serviceName({ namespace, service }: NamedService): string {
 
 /** `filter` is such as `jurisdiction eu`, or empty for all clients. */
 export function noClusterText(service: NamedService, filter = ""): string {
-  return `${serviceName(service)}: no healthy cluster would be left${forVisitorsWith(filter)}`;
+  return `${serviceName(service)}: no healthy cluster would be left${forVisitsWith(filter)}`;
 }
 
-export function forVisitorsWith(filter = ""): string {
-  return filter && ` for visitors with ${filter}`;
+export function forVisitsWith(filter = ""): string {
+  return filter && ` for visits with ${filter}`;
 }

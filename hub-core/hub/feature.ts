@@ -129,7 +129,7 @@ interface Hooks<View, Body extends FeatureRecord> {
   splits?(hub: View): Splits;
   /** The clusters of a service that get no clients, and therefore cannot replace one that goes into maintenance. */
   withheld?(hub: View, namespace: string, service: string): readonly ClusterId[];
-  /** The clusters that each filter of a service's visitors may get. A window must leave one of them. */
+  /** The clusters that each filter in use allows. A window must leave one of them. */
   filtered?(hub: View, ...name: Parameters<Filtered>): ReturnType<Filtered>;
   prepareCheck?(hub: View, check: Check): Check;
   /** Adds fields to every update of an edge's mirror. */

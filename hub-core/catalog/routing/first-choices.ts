@@ -18,7 +18,7 @@ interface Clients {
   /** True if the clients ask for a version or tags, so that no split assigns them a side. */
   readonly areSelective?: boolean;
   /** True for visits that try last resorts. They get a cluster in its window if no other one fits. */
-  readonly areVisitors?: boolean;
+  readonly areVisits?: boolean;
   readonly canUse?: (row: number) => boolean;
   /** Whether the cluster is what the clients ask for, in whatever state it is. */
   readonly fits?: (row: number) => boolean;
@@ -36,7 +36,7 @@ export function findObstacles(candidates: Candidate[], clients: Clients): (Obsta
   const withheld = active === undefined && arms.length > 0 ? findWithheld(arms, releases, fits) : [];
   const usable = candidates.map((_, row) => !withheld[row] && canUse(row));
   const replacesNone = (row: number): boolean =>
-    !!withheld[row] || (clients.areVisitors === true && fits?.(row) === false);
+    !!withheld[row] || (clients.areVisits === true && fits?.(row) === false);
   const asker = { active, canUse: (row: number) => usable[row] === true, replacesNone };
   const states = admit(service, asker, now ?? -Infinity);
   const eligible = candidates.filter((_, row) => usable[row] && states[row] === ELIGIBLE);

@@ -79,7 +79,7 @@ export class ServiceClusters {
     const arms = this.#arms;
     const active = this.#active;
     const wishes = this.#wishesOf(filter);
-    const obstacles = findObstacles(this.#candidates, { arms, active, now: null, areVisitors: mayResort, ...wishes });
+    const obstacles = findObstacles(this.#candidates, { arms, active, now: null, areVisits: mayResort, ...wishes });
     return this.#candidates.flatMap(({ cluster, offered }, row) => {
       if (!wishes.canUse(row)) return [];
       const id = cluster.record.clusterId;

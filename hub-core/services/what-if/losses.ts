@@ -1,7 +1,7 @@
 /** Asks what the loss of each cluster and each region would do to each service. */
 
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
-import { forVisitorsWith, serviceName } from "../../base/service-name.ts";
+import { forVisitsWith, serviceName } from "../../base/service-name.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { packedCluster } from "../../base/wire/catalog.ts";
 import { namesAt, positionsOf } from "../../base/wire/causes.ts";
@@ -219,7 +219,7 @@ function marginOf(
     ({ id, isHealthy, isWithheld, hold, cluster }) =>
       isHealthy && cluster.vouched && (isWithheld || hold === "stopped" || former.includes(id)),
   );
-  const stranding = total ? spotOf(subject, total, remainderText(held, former, total) + forVisitorsWith(text)) : null;
+  const stranding = total ? spotOf(subject, total, remainderText(held, former, total) + forVisitsWith(text)) : null;
   return { serving, regions, losses, spare, stranding };
 }
 

@@ -263,10 +263,10 @@ test("SERVE-5: a preview and a weak spot name the filter whose last copy is at s
   const lost = "web: no healthy cluster would be left";
   const present = withEuTenants([inEu("london"), inEu("dublin"), at("virginia")]);
   expect(preview(present, { drain: ["web-london"] }).said).toEqual([]);
-  expect(preview(present, { fail: ["eu-west"] }).said).toEqual([`${lost} for visitors with jurisdiction eu`]);
+  expect(preview(present, { fail: ["eu-west"] }).said).toEqual([`${lost} for visits with jurisdiction eu`]);
   expect(preview(present, { drain: ["eu-west", "us-east"] }).said).toEqual([lost]);
   expect(said(present)).toEqual([
-    "web would not survive the loss of eu-west: no other cluster is left for visitors with jurisdiction eu",
+    "web would not survive the loss of eu-west: no other cluster is left for visits with jurisdiction eu",
   ]);
 });
 

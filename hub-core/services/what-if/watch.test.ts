@@ -209,5 +209,5 @@ test("WHATIF-7: a filter in use is announced only when it loses a spare that it 
   lab.run(5).put(at("dublin", {}, eu));
   expect(lab.run(5).said).toEqual([]);
   lab.put(at("dublin", {}, { ...eu, ...DRAINED }));
-  expect(lab.run(5).said).toEqual([ALONE.replace("left", "left for visitors with jurisdiction eu")]);
+  expect(lab.run(5).said).toEqual([ALONE.replace("left", "left for visits with jurisdiction eu")]);
 });

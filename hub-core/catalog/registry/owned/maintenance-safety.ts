@@ -13,7 +13,7 @@ import { carries } from "./owned-cluster.ts";
 
 export interface Shortfall {
   readonly service: string;
-  /** Set if only the visitors with this filter would lack a cluster. */
+  /** Set if only the visits with this filter would lack a cluster. */
   readonly filter?: string;
   /** Total demand and remaining capacity, both in concurrent requests. */
   readonly demand: number;
@@ -22,7 +22,7 @@ export interface Shortfall {
 
 export type Withheld = (namespace: string, service: string) => readonly ClusterId[];
 
-/** For each filter in use, the clusters that may get its visitors, whatever their state is. */
+/** For each filter in use, the clusters that may get its visits, whatever their state is. */
 export type Filtered = (
   namespace: string,
   service: string,

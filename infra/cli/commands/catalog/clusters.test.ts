@@ -53,7 +53,7 @@ test("the guard of drain names the filter that would lose its last copy", async 
   ]);
   expect(await runGuarded(edge, "clusters", "drain", "a")).toMatchObject({
     hasWritten: false,
-    messages: expect.stringContaining("web: no healthy cluster would be left for visitors with jurisdiction eu"),
+    messages: expect.stringContaining("web: no healthy cluster would be left for visits with jurisdiction eu"),
   });
 });
 
