@@ -22,6 +22,7 @@ import {
   DETAIL_BYTES,
   FALLBACK_OF,
   type Fault,
+  filtersIn,
   NO_FAILOVER,
   noneFor,
   type PriorChange,
@@ -99,7 +100,7 @@ export function servingIn(sources: Sources): Serving {
 /** Adds the reason to the outage of a service whose other clusters wait for their readmission, and removes it later. */
 export function withFormerPrimaries(fault: Fault, { active }: Sources): Fault {
   const [first] = fault.seen;
-  if (fault.kind !== "service" || fault.end || !first) return fault;
+  if (fault.kind !== "service" || fault.end || !first || filtersIn(fault).length > 0) return fault;
   const service = active.of(fault.namespace ?? "", fault.name);
   const [text] = service?.standby === null && service.change === null ? readmissionText(service) : [];
   if (text) return { ...fault, seen: [first, { ...first, detail: cutToBytes(`${NO_FAILOVER}${text}`, DETAIL_BYTES) }] };

@@ -1774,6 +1774,19 @@ test("INC-22: the outage of a filter outlasts its copy's removal, and the loss o
   expect(lab.texts).toContainEqual(expect.stringContaining("Visitors of api get errors"));
 });
 
+test("INC-22: a second filter that loses its copy later is a critical alert of its own", () => {
+  const lab = new TenantLab();
+  lab.add("api-uk", { jurisdiction: "uk" });
+  lab.arrive([{ name: "jurisdiction", values: ["uk"] }], true);
+  lab.fail("api-eu", 130_000);
+  lab.fail("api-uk", 5_000);
+  expect(lab.list()).toMatchObject([
+    { severity: "critical", impact: EU_IS_DOWN.replace("eu", "uk") },
+    { severity: "critical", impact: EU_IS_DOWN },
+  ]);
+  expect(lab.types).toEqual(["incident.opened", "incident.opened"]);
+});
+
 test("INC-22: an alert names only copies that the visitors of the failed one may use", () => {
   const lab = new TenantLab();
   lab.add("api-eu-2", { jurisdiction: "eu" });

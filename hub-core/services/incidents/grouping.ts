@@ -1,7 +1,7 @@
 /** Decides which faults have one cause (INC-5). */
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { subjectOf } from "./faults.ts";
-import type { Fault, IncidentReport } from "./records.ts";
+import { type Fault, filtersIn, type IncidentReport } from "./records.ts";
 
 /** The clusters of a lost region are found dead only after their adoption, and one by one. */
 const REGION_REACH_MS: DurationMs = 300_000;
@@ -81,7 +81,9 @@ function belongsTo(fault: Fault, incident: Pick<IncidentReport, "beganAt" | "fau
     const sharesService = fault.services.some((name) => known.services.includes(name));
     const sharesRegion = fault.region === known.region;
     if (fault.kind === "service") return sharesService || (isSimultaneous && sharesRegion);
-    if (known.kind === "service") return sharesService && known.end === null;
+    // The outage of one filter must not hide a later fault of the other visitors' copies.
+    if (known.kind === "service" && (fault.clusterId === null || filtersIn(known).length === 0))
+      return sharesService && known.end === null;
     if (sharesService && areNeighbours(fault, known)) return true;
     if (fault.kind === known.kind && fault.kind !== "errors")
       return isSimultaneous && (sharesService || (fault.kind === "cluster" && sharesRegion));

@@ -3,7 +3,7 @@ import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import { isHttp } from "../../base/network/endpoint-address.ts";
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import { type ClusterRecord, ID_BYTES, isGone } from "../../base/wire/catalog.ts";
-import type { ServiceName } from "../active/lease.ts";
+import { type ServiceName, serviceKey } from "../active/lease.ts";
 import { isInConsulMaintenance } from "../serving/consul-maintenance.ts";
 import type { Server } from "../serving/serving.ts";
 import type { VisitorGroup } from "../serving/visitors.ts";
@@ -46,15 +46,15 @@ export function hasCopy({ able, lastResorts }: VisitorGroup): boolean {
   return able.length > 0 || lastResorts.some(isInWindow);
 }
 
-/** Returns one fault for each service with unserved visitors. `recorded` are the faults of the open incidents. */
+/**
+ * Returns one fault for each service without a copy, or else for each of its filters without one. `recorded` are the
+ * faults of the open incidents.
+ */
 export function findOutages(scene: Scene, recorded: readonly Fault[]): Found[] {
   const unserved = [...outagesIn(scene, recorded)].filter((outage) => !isSaved(outage, scene));
-  return [...Map.groupBy(unserved, ({ namespace, service }) => `${namespace}/${service}`).values()].map((outages) => {
-    const first = outages[0] as Outage;
-    const fault = faultOf(first, scene);
-    if (first.group.text === "") return fault;
-    const filters = noneFor(outages.map(({ group }) => group.text));
-    return { ...fault, seen: [...fault.seen, seenBy(scene.self.hubId, filters, scene.catalog)] };
+  return [...Map.groupBy(unserved, serviceKey).values()].flatMap((outages) => {
+    const whole = outages.find(({ group }) => group.text === "");
+    return (whole ? [whole] : outages).map((outage) => faultOf(outage, scene));
   });
 }
 
@@ -95,7 +95,6 @@ export function serviceAtCluster(service: string, clusterId: ClusterId): string 
   return cutToBytes(`${service} ${clusterId}`, ID_BYTES);
 }
 
-/** The outage of a whole service comes before those of its filters. */
 function* outagesIn(scene: Scene, recorded: readonly Fault[], onlyVisited = false): Iterable<Outage> {
   const { catalog, serving, now } = scene;
   const troubled = [...catalog.clusters()].flatMap(({ record }) =>
@@ -158,7 +157,9 @@ function faultOf(outage: Outage, scene: Scene): Found {
     region: (last && catalog.cluster(last.clusterId)?.record.region) ?? null,
     services: [name],
     since,
-    seen: [seenBy(last?.hubId ?? self.hubId, detail, catalog)],
+    seen: [detail, ...(group.text === "" ? [] : [noneFor([group.text])])].map((each) =>
+      seenBy(last?.hubId ?? self.hubId, each, catalog),
+    ),
     occurrence: since,
     notBefore: Math.max(
       sick.length === 0 && started.length > 0 ? Math.min(...started) : 0,

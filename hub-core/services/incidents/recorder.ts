@@ -30,7 +30,6 @@ import {
   endpointsIn,
   type Fault,
   fault as faultCodec,
-  filtersIn,
   type IncidentReport,
   MAX_SERVICES_NAMED,
   priorChange,
@@ -147,18 +146,14 @@ export class Recorder {
     const covers = ({ since, end }: Fault, fault: Fault): boolean =>
       fault.since === since || (end !== null && fault.since <= end.at && end.at <= scene.now);
     // The faults that did not fit into the report were dismissed with it.
-    const overfull = [...this.#ledger.all()].flatMap(({ report }) =>
-      report.unlisted > 0 && report.faults.some(({ end }) => end?.outcome === "dismissed") ? report : [],
+    const overfull = [...this.#ledger.all()].flatMap(({ report: { beganAt, endedAt, faults, unlisted } }) =>
+      unlisted > 0 && endedAt !== null && endedAt <= scene.now && faults.some(({ end }) => end?.outcome === "dismissed")
+        ? { beganAt, endedAt, faults: faults.map((each) => ({ ...each, end: null })) }
+        : [],
     );
     const wasUnlisted = (fault: Fault): boolean => {
-      const later = overfull.filter(
-        ({ endedAt }) => endedAt !== null && fault.since <= endedAt && endedAt <= scene.now,
-      );
-      const asOpen = later.map((report) => ({
-        ...report,
-        faults: report.faults.map((each) => ({ ...each, end: null })),
-      }));
-      return incidentFor(fault, asOpen, found, this.#windowMs) !== undefined;
+      const later = overfull.filter(({ endedAt }) => fault.since <= endedAt);
+      return incidentFor(fault, later, found, this.#windowMs) !== undefined;
     };
     return found.filter(
       (fault) => !dismissed.get(subjectOf(fault))?.some((each) => covers(each, fault)) && !wasUnlisted(fault),
@@ -322,10 +317,7 @@ function join({ faults, positions, current }: Draft, { occurrence: _, notBefore:
   const index = positions.get(subject) ?? faults.length;
   const known = faults[index];
   if (known) {
-    const saysMore =
-      fault.seen.length > known.seen.length ||
-      endpointsIn(fault) > endpointsIn(known) ||
-      filtersIn(fault).join() !== filtersIn(known).join();
+    const saysMore = fault.seen.length > known.seen.length || endpointsIn(fault) > endpointsIn(known);
     faults[index] = { ...known, ...sharedBy(known, fault), end: null, seen: saysMore ? fault.seen : known.seen };
   } else if (faults.length < MAX_DRAFTED || fault.kind !== "cluster") {
     positions.set(subject, index);

@@ -72,8 +72,11 @@ export function summaryOf(report: IncidentReport): string {
         : `Errors of ${titled("the service", named("errors"))} rose`;
       return `${event}${at}${ids.length > 1 ? evidenceAt(cause.clusterId) : evidence}.`;
     }
-    case "service":
-      return `${titled("Service", named("service"))} had no healthy cluster left${report.faults.every((each) => each.kind !== "service" || filtersIn(each).length > 0) ? ` for ${listed(report.faults.flatMap(filtersIn))}` : ""}${evidence}.`;
+    case "service": {
+      const filters = filtersOfAll(report.faults.filter(({ kind }) => kind === "service"));
+      const whom = filters.length > 0 ? ` for ${listed(filters)}` : "";
+      return `${titled("Service", named("service"))} had no healthy cluster left${whom}${evidence}.`;
+    }
     case "endpoint": {
       const ids = named("endpoint");
       const faults = report.faults.filter(({ kind }) => kind === "endpoint");
@@ -122,8 +125,10 @@ export function impactOf(
     const remedy = hasVanished ? " If the service was retired on purpose, end this incident." : "";
     const details = faults.flatMap(({ end, seen }) => (end ? [] : seen.map(({ detail }) => detail)));
     const reasons = details.filter((detail) => detail.startsWith(NO_FAILOVER)).slice(0, MOST_NAMED);
-    const harmed = faults.flatMap((each) =>
-      each.kind === "service" && !each.end ? visitorsOf(each.name, filtersIn(each)) : [],
+    const outages = faults.filter(({ kind, end }) => kind === "service" && !end);
+    const harmed = Array.from(
+      Map.groupBy(outages, ({ name }) => name),
+      ([name, own]) => visitorsOf(name, filtersOfAll(own)),
     );
     const outage = `Visitors of ${listed(harmed)} get errors${untilFallback(current("service"), services)}, because no ${reasons.length > 0 ? "cluster with the current data" : "healthy cluster"} is left to serve them.${remedy}`;
     return [outage, ...reasons].join(" ");
@@ -171,6 +176,11 @@ function lacksClusters({ remaining }: AffectedService): boolean {
 
 function strandedVisitors(services: readonly AffectedService[]): string {
   return listed(services.map(({ name, remaining }) => visitorsOf(name, filtersNamedBy(remaining[0]))));
+}
+
+/** The list is empty if one of the outages concerns all visitors. */
+function filtersOfAll(outages: readonly Fault[]): string[] {
+  return outages.every((each) => filtersIn(each).length > 0) ? outages.flatMap(filtersIn) : [];
 }
 
 /** Such as `api with jurisdiction eu`. */
