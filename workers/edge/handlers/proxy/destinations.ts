@@ -177,8 +177,8 @@ function namesAll({ alternatives, split }: RouteAnswer, { limit, version, tags }
 /** The decision's clusters whose address this edge is allowed to fetch, in order. */
 function reachable({ chosen, alternatives }: RouteAnswer, reach: Reach): Target[] {
   const targets: Target[] = [];
-  for (const { cluster_id, hub_id, url, score, expected_latency_ms } of [chosen, ...alternatives]) {
-    if (mayFetch(url, reach)) targets.push({ cluster_id, hub_id, url, score, expected_latency_ms });
+  for (const { cluster_id, hub_id, region, url, score, expected_latency_ms } of [chosen, ...alternatives]) {
+    if (mayFetch(url, reach)) targets.push({ cluster_id, hub_id, region, url, score, expected_latency_ms });
   }
   return targets;
 }
