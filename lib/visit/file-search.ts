@@ -3,6 +3,7 @@
  * may have been open for days or come from a cache. So the builds are asked in turn.
  */
 
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { Send } from "../proxy/attempt.ts";
 import type { Target } from "../proxy/candidates.ts";
 import { isFromCache } from "../proxy/ending.ts";
@@ -11,15 +12,18 @@ import { keyOf } from "../proxy/outliers.ts";
 import { NO_BODY } from "../proxy/payload.ts";
 import type { Answer } from "../proxy/transport.ts";
 import { stickyKeyOf } from "./affinity.ts";
-import { hasFile } from "./build-files.ts";
+import { hasFile, isCode } from "./build-files.ts";
+import { latestPage } from "./moves.ts";
 import type { VisitContext } from "./proxied-visit.ts";
-import { endpointsByBuild, type Release } from "./release.ts";
+import { type Builds, endpointsByBuild, type Release } from "./release.ts";
 import { healthOf } from "./source.ts";
 
 /** Bounds the requests that a scanner can cause with one of its own. */
 const MAX_BUILDS_ASKED = 3;
 /** A second endpoint of a build is asked only if the first one fails. */
 const MAX_ATTEMPTS = 2;
+/** A browser asks for the scripts of a page within this time. Later requests may come from another tab. */
+const LOADING_MS: DurationMs = 5_000;
 
 export interface FileSearch<A> {
   /** The response of the build that has the file, or null. */
@@ -28,15 +32,33 @@ export interface FileSearch<A> {
   readonly isComplete: boolean;
   /** The attempts of the request, including those before the search. */
   readonly attempts: number;
+  /** True if a canary must blame the lack on the visitor's version. */
+  readonly isOwnCode: boolean;
 }
 
-/** `lacking` is the outcome whose response lacks the file. The search ends with the service's timeout. */
-export async function searchFile<A extends Answer>(
+/** `lacking` is the outcome whose response lacks the file. Returns null unless the clusters run several builds. */
+export type FileSearcher = <A extends Answer>(
+  context: VisitContext,
+  call: Call<A>,
+  lacking: Outcome,
+) => Promise<FileSearch<A> | null>;
+
+export function fileSearcher(findRelease: () => Release | null | Promise<Release | null>): FileSearcher {
+  return async (context, call, lacking) => {
+    const release = await findRelease();
+    if (!release) return null;
+    const search = await askBuilds(context, release, call, lacking);
+    return { ...search, isOwnCode: lacksOwnCode(context, release.builds, lacking, search) };
+  };
+}
+
+/** The search ends with the service's timeout. */
+async function askBuilds<A extends Answer>(
   { visit, service, source }: VisitContext,
   release: Release,
   call: Call<A>,
   lacking: Outcome,
-): Promise<FileSearch<A>> {
+): Promise<Omit<FileSearch<A>, "isOwnCode">> {
   const { method, gone, transport, now, limits } = call;
   const { stats, trail } = source;
   const health = healthOf(source);
@@ -88,4 +110,25 @@ export async function searchFile<A extends Answer>(
     isComplete &&= ending === "answered";
   }
   return { found: null, isComplete, attempts };
+}
+
+/** Whether the build at `target` lacks a script or a style of its own (CANARY-10). It is true at most once for each page. */
+function lacksOwnCode(
+  context: VisitContext,
+  builds: Builds,
+  { target, answer }: Outcome,
+  { found, isComplete }: Pick<FileSearch<unknown>, "found" | "isComplete">,
+): boolean {
+  const { visit, source } = context;
+  if (!isCode(visit) || (answer && isFromCache(answer)) || !healthOf(source).hasCanary()) return false;
+  const referer = visit.headers.get("referer");
+  const page = latestPage(context);
+  const isNowhere = !found && isComplete;
+  // A browser's page may come from a build that is gone.
+  if (!page || builds.get(page.cluster)?.build !== builds.get(target.cluster_id)?.build)
+    return isNowhere && referer === null;
+  const isLoading = Date.now() - page.at <= LOADING_MS && (!referer || URL.parse(referer)?.pathname === page.path);
+  if (page.isBroken || !(isNowhere || isLoading)) return false;
+  page.isBroken = true;
+  return true;
 }

@@ -1,20 +1,17 @@
 /**
- * Decides whether a version is to blame for a 4xx or a missing file (CANARY-10). A canary moves visitors who hold the pages
+ * Tells the refusals that a move may explain from those of a bad version (CANARY-10). A canary moves visitors who hold the pages
  * and sessions of the other version, and a good version refuses their requests too.
  */
 
 import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
-import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 import type { Target } from "../proxy/candidates.ts";
 import { isFromCache } from "../proxy/ending.ts";
-import type { Outcome } from "../proxy/failover.ts";
 import type { Outliers } from "../proxy/outliers.ts";
 import type { Answer } from "../proxy/transport.ts";
 import { stickyKeyOf } from "./affinity.ts";
-import { isBuildFile, isCode, isHtml, isNavigation } from "./build-files.ts";
-import type { FileSearch } from "./file-search.ts";
+import { isBuildFile, isHtml, isNavigation } from "./build-files.ts";
 import type { VisitContext } from "./proxied-visit.ts";
-import type { Builds } from "./release.ts";
 import { healthOf } from "./source.ts";
 import type { Visit } from "./visit.ts";
 
@@ -22,8 +19,6 @@ import type { Visit } from "./visit.ts";
 const OF_EARLIER_RESPONSE = /cookie|authorization|referer|session|token|-key$/;
 /** A segment that may name a session or a job. */
 const ID = /\/(?=[^/]*\d)[^/]{8}/;
-/** A browser asks for the scripts of a page within this time. Later requests may come from another tab. */
-const LOADING_MS: DurationMs = 5_000;
 const MAX_VISITORS = 2_048;
 
 interface LoadedPage {
@@ -60,22 +55,6 @@ export function notePage({ visit, source }: VisitContext, { cluster_id }: Target
   pages.renew(stickyKeyOf(visit), { cluster: cluster_id, path, at: Date.now() });
 }
 
-/** Whether the build at `target` lacks a script or a style of its own. It is true at most once for each page. */
-export function lacksOwnCode(
-  { visit, source }: VisitContext,
-  builds: Builds,
-  { target, answer }: Outcome,
-  { found, isComplete }: FileSearch<unknown>,
-): boolean {
-  if (!isCode(visit) || (answer && isFromCache(answer)) || !healthOf(source).hasCanary()) return false;
-  const referer = visit.headers.get("referer");
-  const page = loaded.get(source.stats.outliers)?.get(stickyKeyOf(visit));
-  const isNowhere = !found && isComplete;
-  // A browser's page may come from a build that is gone.
-  if (!page || builds.get(page.cluster)?.build !== builds.get(target.cluster_id)?.build)
-    return isNowhere && referer === null;
-  const isLoading = Date.now() - page.at <= LOADING_MS && (!referer || URL.parse(referer)?.pathname === page.path);
-  if (page.isBroken || !(isNowhere || isLoading)) return false;
-  page.isBroken = true;
-  return true;
+export function latestPage({ visit, source }: VisitContext): LoadedPage | undefined {
+  return loaded.get(source.stats.outliers)?.get(stickyKeyOf(visit));
 }

@@ -17,7 +17,7 @@ import { hasCredentials, MAX_PASSES } from "../proxy/upstream-request.ts";
 import { findSession, type VisitorSession } from "./affinity.ts";
 import { isBuildFile, lacksFile } from "./build-files.ts";
 import { VisitChoice } from "./choice.ts";
-import { searchFile } from "./file-search.ts";
+import type { FileSearcher } from "./file-search.ts";
 import {
   type AnswerEdit,
   answerEdit,
@@ -26,8 +26,7 @@ import {
   rewriteRequest,
   type SearchedFile,
 } from "./messages.ts";
-import { lacksOwnCode, notePage } from "./moves.ts";
-import type { Release } from "./release.ts";
+import { notePage } from "./moves.ts";
 import type { VisitRules } from "./rules.ts";
 import type { Sampling } from "./sampling.ts";
 import { healthOf, type VisitSource } from "./source.ts";
@@ -39,8 +38,8 @@ export interface VisitContext<E = unknown> {
   readonly service: VisitedService;
   readonly rules: VisitRules<E>;
   readonly source: VisitSource;
-  /** Returns null unless the service's clusters run several builds. It is called only if a cluster lacks a file. */
-  readonly release?: (() => Release | null | Promise<Release | null>) | undefined;
+  /** Called if a cluster lacks a file. The caller supplies it, so that an edge loads that code only then. */
+  readonly searchFile?: FileSearcher | undefined;
 }
 
 /** A request in the types of its runtime. `A` is a cluster's response, `E` an error, and `R` what the visitor gets. */
@@ -175,19 +174,18 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
   }
 
   answer(answer: A, outcome: Outcome): Promise<R> {
-    const isMissing = this.#context.release && lacksFile(answer) && isBuildFile(this.#context.visit);
+    const isMissing = this.#context.searchFile && lacksFile(answer) && isBuildFile(this.#context.visit);
     if (isMissing) return this.#answerMissing(answer, outcome);
     if (this.observer) notePage(this.#context, outcome.target, answer);
     return this.#respond(answer, outcome);
   }
 
   async #answerMissing(answer: A, outcome: Outcome): Promise<R> {
-    const release = await this.#context.release?.();
-    if (!release) return this.#respond(answer, outcome);
     const startedAt = this.now();
-    const search = await searchFile(this.#context, release, this, outcome);
-    const { found, isComplete, attempts } = search;
-    if (lacksOwnCode(this.#context, release.builds, outcome, search)) this.observer?.reportLackedCode(outcome.target);
+    const search = await this.#context.searchFile?.(this.#context, this, outcome);
+    if (!search) return this.#respond(answer, outcome);
+    const { found, isComplete, attempts, isOwnCode } = search;
+    if (isOwnCode) this.observer?.reportLackedCode(outcome.target);
     this.#search = { status: (found?.answer ?? answer).status, tookMs: this.now() - startedAt };
     if (!found) return this.#respond(answer, { ...outcome, attempts }, isComplete ? undefined : "unsure");
     this.observer?.forget(outcome.target);

@@ -3,6 +3,7 @@
 import { longestPrefix, withoutPrefix } from "../../hub-core/services/declaration/hosts.ts";
 import { forward } from "../../lib/proxy/pipeline.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
+import { fileSearcher } from "../../lib/visit/file-search.ts";
 import { hopsOf } from "../../lib/visit/messages.ts";
 import type { Page } from "../../lib/visit/pages.ts";
 import { type Door, ProxiedVisit } from "../../lib/visit/proxied-visit.ts";
@@ -37,13 +38,13 @@ export function enterSite<A extends Answer>(
   const source = new SiteSource(visit, site, service, follower, scope);
   visitor.trail = source.trail;
   // The follower may replace the catalog while the request waits.
-  const release = () => (follower.catalog as SiteCatalog).releaseOf(service);
+  const searchFile = fileSearcher(() => (follower.catalog as SiteCatalog).releaseOf(service));
   const context = {
     visit,
     service: visitedService(catalog, site, service, prefix),
     rules: SITE_RULES,
     source,
-    release,
+    searchFile,
   };
   const proxied = new ProxiedVisit(context, doorOf(visitor, outbound, scope));
   // An endpoint that leads back to the site must not multiply the request again.

@@ -10,6 +10,7 @@ import { withCheckedLength } from "../../../../lib/proxy/payload.ts";
 import type { RequestedPath } from "../../../../lib/proxy/requested-path.ts";
 import { Trail } from "../../../../lib/proxy/trail.ts";
 import { hasOwnToken, isWebSocket, peerOf, upstreamUrl } from "../../../../lib/proxy/upstream-request.ts";
+import type { FileSearcher } from "../../../../lib/visit/file-search.ts";
 import { acceptsHtml, Page, plainPage } from "../../../../lib/visit/pages.ts";
 import { attemptsOf, marked, type ProblemAnswer } from "../../../../lib/visit/problems.ts";
 import { type Door, ProxiedVisit } from "../../../../lib/visit/proxied-visit.ts";
@@ -36,7 +37,6 @@ import {
 import { isForwarded } from "../../hub-client/index.ts";
 import { questionOf } from "../routing/route/index.ts";
 import { CANDIDATES, reachFor } from "./destinations.ts";
-import { releaseAtEdge } from "./release.ts";
 import { getsSecrets, identifyForSecrets } from "./secrets.ts";
 import { affinityOf } from "./sessions.ts";
 import { EdgeSource } from "./source.ts";
@@ -105,8 +105,11 @@ export async function carry(c: Call, proxied: Proxied): Promise<Response> {
       }
     : declared;
   const door = doorOf(env, proxied, call.path, rules, isPublic ? namespace : null);
-  const release = stated ? () => releaseAtEdge(env, trail, call.query, reachFor(env, isPublic)) : undefined;
-  const carried = new ProxiedVisit({ visit, service, rules, source, release }, door);
+  const searchFile: FileSearcher | undefined = stated
+    ? async (...asked) =>
+        (await import("./release.ts")).searcherAtEdge(env, trail, call.query, reachFor(env, isPublic))(...asked)
+    : undefined;
+  const carried = new ProxiedVisit({ visit, service, rules, source, searchFile }, door);
   try {
     return await carried.carry();
   } catch (error) {

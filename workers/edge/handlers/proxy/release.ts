@@ -2,13 +2,14 @@
 
 import { BoundedMap } from "../../../../hub-core/base/bounded-map.ts";
 import type { Splits } from "../../../../hub-core/base/config/hub-config.ts";
+import { DEFAULT_DRAIN_TIME_MS } from "../../../../hub-core/base/config/proxy-limits.ts";
 import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
 import { armsOf, splitKey } from "../../../../hub-core/catalog/routing/index.ts";
 import { clustersServing } from "../../../../hub-core/catalog/view/service-health.ts";
-import { SERVICE_DEFAULTS } from "../../../../hub-core/services/declaration/service-defaults.ts";
 import type { RouteQuery } from "../../../../lib/http/route-query.ts";
 import type { Reach } from "../../../../lib/proxy/endpoint.ts";
 import type { Trail } from "../../../../lib/proxy/trail.ts";
+import { type FileSearcher, fileSearcher } from "../../../../lib/visit/file-search.ts";
 import { type Builds, buildsOf, type Release } from "../../../../lib/visit/release.ts";
 import type { EdgeBindings } from "../../filters/edge-env.ts";
 import { matches, targetsAtEdge } from "./sessions.ts";
@@ -24,8 +25,12 @@ interface Known {
 /** A mirror decodes a record at each read. */
 const known = new WeakMap<Mirror, Known>();
 
+export function searcherAtEdge(...asked: Parameters<typeof releaseAtEdge>): FileSearcher {
+  return fileSearcher(() => releaseAtEdge(...asked));
+}
+
 /** Null unless the service's clusters run several builds. A standby of `single_active` serves no file either. */
-export async function releaseAtEdge(
+async function releaseAtEdge(
   env: EdgeBindings,
   name: Pick<Trail, "namespace" | "service">,
   query: RouteQuery,
@@ -45,7 +50,7 @@ export async function releaseAtEdge(
   const builds = own.builds.getOrInsertComputed(splitKey(name), () =>
     buildsOf(clustersServing(mirror, namespace, service), service, armsOf(splits, namespace, service)),
   );
-  const { drain_time_ms } = rules?.declared(namespace, service) ?? SERVICE_DEFAULTS;
+  const drain_time_ms = rules?.declared(namespace, service)?.drain_time_ms ?? DEFAULT_DRAIN_TIME_MS;
   if (!builds) return null;
   return {
     builds,
