@@ -129,7 +129,7 @@ export async function firstAnswer<A extends Answer>(
     const attempt = new Attempt(target, send, now(), transport.control?.());
     attempt.trialMs = outliers.asked(attempt.key, attempt.askedAt, choice.visitor);
     const isGuest = spilledFrom !== undefined && asked.length === 1;
-    const ticket = queues?.sent(target, choice.spillable?.page ?? "", isGuest, attempt.askedAt);
+    const ticket = queues?.sent(target, choice.kind ?? choice.spillable?.page ?? "", isGuest, attempt.askedAt);
     void attempt.ended.then((ended) => {
       attempt.endedAt = now();
       // An ejection would send all clients of a full endpoint to the next one.

@@ -213,9 +213,9 @@ describe("a copy fails", () => {
     expectVisits(writes, "200 virginia", BOTH, around(19_000));
   });
 
-  test("if only its pages hang, a read goes to the next copy once the hubs have ejected it, and a write gets 504 after 2 minutes", async () => {
+  test("if only its pages hang, a single read looks like an export, and gets 504 after 2 minutes like a write", async () => {
     const [reads, writes] = await stage.play([get, post], [nearCopy({ doPagesHang: true })]);
-    expectVisits(reads, "200 virginia", BOTH, [2_000, MINUTE_MS]);
+    expectVisits(reads, "504 cluster_timeout", ["dublin"], around(2 * MINUTE_MS));
     expectVisits(writes, "504 cluster_timeout", ["dublin"], around(2 * MINUTE_MS));
   });
 
