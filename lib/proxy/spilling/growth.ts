@@ -15,13 +15,14 @@ const SOON = 2;
 const TELLING_STEPS = 3;
 /** A step is refuted by an answer that had this many times as many requests ahead, and took no longer. */
 const REFUTING_PLACES = 2;
-/** A queue begins with steps below this time, so they count twice. Slow work leaves them by a leap, which cancels them. */
+/** A queue begins with steps below this time, so they count twice. Slow work begins with a leap, which cancels that. */
 const SMALL_STEP_MS: DurationMs = 900;
 const LEAP = 1.7;
 const STEP_LASTS_MS: DurationMs = 30_000;
 
 export class Growth {
   #steps = 0;
+  #smallSteps = 0;
   #step = { ms: 0, place: 0, at: -Infinity };
   /** The highest place that was answered within the time of the last step. */
   #place = 0;
@@ -29,7 +30,7 @@ export class Growth {
   #above: { readonly ms: DurationMs; readonly place: number }[] = [];
 
   get showsQueue(): boolean {
-    return this.#steps >= TELLING_STEPS;
+    return this.#steps + this.#smallSteps >= TELLING_STEPS;
   }
 
   /** `place` is the number of open requests when the answered one was sent. */
@@ -43,7 +44,7 @@ export class Growth {
     this.#above.length = 0;
     this.#place = Math.max(this.#place, place);
     if (tookMs >= step.ms / 2 && place <= REFUTING_PLACES * step.place && now - step.at < STEP_LASTS_MS) return;
-    this.#steps = 0;
+    this.#steps = this.#smallSteps = 0;
     this.#step = { ms: tookMs, place, at: now };
     this.#place = place;
   }
@@ -54,9 +55,9 @@ export class Growth {
     const middleMs = above[ANSWERS_PER_STEP >> 1]?.ms ?? ms;
     const highest = Math.max(...above.map((each) => each.place));
     const isProportional = middleMs / highest <= (MOST_DISPROPORTION * this.#step.ms) / this.#place;
-    if (middleMs < SMALL_STEP_MS) this.#steps += 2;
-    else if (middleMs > LEAP * this.#step.ms && this.#step.ms < SMALL_STEP_MS) this.#steps = 1;
-    else if (isProportional || now - this.#roseAt < SOON * middleMs) this.#steps += 1;
+    if (isProportional || now - this.#roseAt < SOON * middleMs) this.#steps += 1;
+    if (middleMs < SMALL_STEP_MS) this.#smallSteps += 1;
+    else if (middleMs > LEAP * this.#step.ms) this.#smallSteps = 0;
     this.#roseAt = now;
     this.#step = { ms: middleMs, place: highest, at: now };
     this.#place = highest;
