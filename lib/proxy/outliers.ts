@@ -223,7 +223,7 @@ export class Outliers {
     seen.consecutiveFailures += 1;
     if (ending === "unsent" || (ending === "broken" && seen.consecutiveFailures >= FAILURES_TO_EJECT.broken))
       seen.isDown = true;
-    const isOwnFault = kind === undefined || this.#noteFailedRoute(seen, kind, now);
+    const isOwnFault = kind === undefined || this.#noteFailedRoute(seen, kind, ending, now);
     seen.failedVisitor = visitor;
     if (visitor !== undefined && seen.blamed?.includes(visitor) === false) seen.blamed.push(visitor);
     const standsOut = this.#standsOut(seen);
@@ -249,7 +249,7 @@ export class Outliers {
   }
 
   /** Returns whether the fault is the endpoint's, because several routes fail there or the route works elsewhere. */
-  #noteFailedRoute(seen: EndpointStats, kind: number, now: Millis): boolean {
+  #noteFailedRoute(seen: EndpointStats, kind: number, ending: ClusterEnding, now: Millis): boolean {
     const { servedAt, failedAt } = seen;
     const since = failedAt.get(kind) ?? Infinity;
     failedAt.renew(kind, now);
@@ -259,6 +259,8 @@ export class Outliers {
     if (seen.failing.first === null && seen.failing.last === null) return true;
     // A service may have only one route. Its reads are worth a try elsewhere, but its writes may need their session.
     if (servedAt.size === 1 && servedAt.has(kind) && !isWrite(kind)) return true;
+    // One page can fail or crash its worker while all others work.
+    if (ending === "erred" || ending === "broken") return false;
     const servesIt = (other: EndpointStats): boolean =>
       (other.servedAt.get(kind) ?? -Infinity) >= Math.max(since, now - UNRELIABLE_MS) &&
       now - (other.failedAt.get(kind) ?? -Infinity) > UNRELIABLE_MS;

@@ -396,7 +396,7 @@ test("answers from Cloudflare's cache do not hide a dead copy", async () => {
   const { world } = await shop();
   const cached = { headers: { "cf-cache-status": "HIT" } };
   world.does.a = ({ method }) => new Response("a", method === "GET" ? cached : { status: 502 });
-  for (let n = 0; n < 6; n++) await world.read("/", {}, { method: n % 2 ? "POST" : "GET" });
+  for (let n = 0; n < 6; n++) await world.read(n < 3 ? "/cart" : "/order", {}, { method: n % 2 ? "POST" : "GET" });
   expect(await world.read("/", {}, { method: "POST" })).toBe("b");
 });
 
