@@ -251,7 +251,7 @@ describe("a slow read", () => {
 
   const breaksLate = () => new Promise<Response>((_, reject) => setTimeout(() => reject(new Error("reset")), 20_000));
 
-  test.each<[string, number, (request: Request) => Promise<Response>]>([
+  test.each<[string, number, (request: Request) => Response | Promise<Response>]>([
     ["breaks the connection", 401, (request) => (isProbe(request) ? hangs(request) : breaksLate())],
     ["stays silent", 401, hangs],
     ["wakes and times out", 504, (request) => (isProbe(request) ? answerAfter(5_000, new Response()) : hangs(request))],
