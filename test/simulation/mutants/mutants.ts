@@ -94,7 +94,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "advances a canary without enough requests",
     file: "hub-core/services/canary/verdict.ts",
-    find: "if (fewest < minRequests) {",
+    find: "if (fewest < minRequests && !isOneSided) {",
     replace: "if (fewest < 0) {",
     scenario: struck("none", "--canaries"),
     withinSeeds: 4,

@@ -1,16 +1,12 @@
 /** Gives a visit the hubs' findings from the edge's replica, and puts its samples into the next sync. */
 
-import { BoundedMap } from "../../../../hub-core/base/bounded-map.ts";
 import type { ClusterId } from "../../../../hub-core/base/types.ts";
 import { armsOf, type WithheldBy, withheldBy } from "../../../../hub-core/catalog/routing/index.ts";
 import { clustersServing } from "../../../../hub-core/catalog/view/service-health.ts";
-import { cohortOf } from "../../../../hub-core/services/canary/marks.ts";
-import { reachesBoth } from "../../../../hub-core/services/canary/reach.ts";
-import { ServiceClusters } from "../../../../hub-core/services/serving/serving.ts";
-import { filterOf, type VisitorFilter } from "../../../../hub-core/services/serving/visitor-filter.ts";
-import { constraintsIn, type RouteQuery } from "../../../../lib/http/route-query.ts";
+import type { RouteQuery } from "../../../../lib/http/route-query.ts";
 import type { Target } from "../../../../lib/proxy/candidates.ts";
 import type { Reach } from "../../../../lib/proxy/endpoint.ts";
+import { type CanaryMarks, VisitFilters } from "../../../../lib/proxy/filters.ts";
 import type { ServiceStats } from "../../../../lib/proxy/service-stats.ts";
 import type { Trail } from "../../../../lib/proxy/trail.ts";
 import { Endpoints } from "../../../../lib/visit/endpoints.ts";
@@ -35,17 +31,8 @@ interface Kept {
   readonly sampler: Sampler;
   /** `endpoints` is valid while all of `basis` stays the same. */
   known?: { readonly basis: readonly unknown[]; readonly endpoints: Endpoints };
-  /** Whether each filter allows both versions of a running canary, while all of `basis` stays the same. */
-  reach?: {
-    readonly basis: readonly unknown[];
-    readonly clusters: ServiceClusters;
-    readonly byFilter: BoundedMap<string, boolean>;
-  };
+  readonly filters: VisitFilters;
 }
-
-const MAX_FILTERS = 256;
-/** A batch has many samples, so each leaves out the long terms of its filter. */
-const MAX_SAMPLED_TERM = 128;
 
 const kept = new WeakMap<ServiceStats, Kept>();
 
@@ -90,19 +77,15 @@ export class EdgeHealth implements HealthSource {
   }
 
   get restriction(): HealthSource["restriction"] {
-    const all = filterOf(constraintsIn(this.#query));
-    if (all.length === 0) return undefined;
-    const filter = all.filter(({ values }) => values.join().length <= MAX_SAMPLED_TERM);
-    return this.hasCanary() && !this.#reachesBoth(all) ? { filter, isSteered: true } : { filter };
+    const canary = this.hasCanary() ? this.#env.sync.held : null;
+    return this.#kept.filters.restrictionOf(this.#query, this.#request.trail, canary);
   }
 
   /** How a running canary treats the visit's figures. */
-  get canaryMarks(): { readonly isSteered?: boolean; readonly cohort?: number } {
-    if (!this.hasCanary()) return {};
-    return {
-      isSteered: this.restriction?.isSteered ?? false,
-      cohort: cohortOf(this.#request.method, this.#query.sticky),
-    };
+  get canaryMarks(): CanaryMarks | null {
+    const { method, trail } = this.#request;
+    const canary = this.hasCanary() ? this.#env.sync.held : null;
+    return canary && this.#kept.filters.marksOf(method, this.#query, trail, canary);
   }
 
   get watchesReads(): boolean {
@@ -176,26 +159,9 @@ export class EdgeHealth implements HealthSource {
     this.#env.keep(work);
   }
 
-  #reachesBoth(filter: VisitorFilter): boolean {
-    const { held } = this.#env.sync;
-    const { namespace, service } = this.#request.trail;
-    if (!held) return false;
-    const { mirror, splits } = held;
-    const basis = [mirror, mirror.version, splits];
-    const own = this.#kept;
-    if (!own.reach?.basis.every((part, at) => part === basis[at])) {
-      const clusters = new ServiceClusters({ catalog: mirror, splits, activeOf: () => undefined }, namespace, service);
-      own.reach = { basis, clusters, byFilter: new BoundedMap(MAX_FILTERS) };
-    }
-    const { clusters, byFilter } = own.reach;
-    return byFilter.getOrInsertComputed(JSON.stringify(filter), () =>
-      reachesBoth(armsOf(splits, namespace, service) ?? [], clusters.serversFor(filter)),
-    );
-  }
-
   get #kept(): Kept {
     const { stats } = this.#request;
-    if (!kept.has(stats)) kept.set(stats, { sampler: new Sampler() });
+    if (!kept.has(stats)) kept.set(stats, { sampler: new Sampler(), filters: new VisitFilters() });
     return kept.get(stats) as Kept;
   }
 }

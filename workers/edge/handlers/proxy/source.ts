@@ -5,12 +5,11 @@ import type { Problem } from "../../../../hub-core/base/problem.ts";
 import { reportDelayMs } from "../../../../hub-core/base/time/freshness.ts";
 import type { ClusterId, DurationMs } from "../../../../hub-core/base/types.ts";
 import { noActiveCluster, type RouteAnswer, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
-import { isServed, ServiceClusters } from "../../../../hub-core/services/serving/serving.ts";
-import { filterOf, NO_FILTER } from "../../../../hub-core/services/serving/visitor-filter.ts";
 import type { Target } from "../../../../lib/proxy/candidates.ts";
-import { isSteered, type ProxyCall, spillableOf } from "../../../../lib/proxy/constraints.ts";
+import { isFiltered, isSteered, type ProxyCall, spillableOf } from "../../../../lib/proxy/constraints.ts";
 import { isOfCloudflare } from "../../../../lib/proxy/ending.ts";
 import type { AttemptEnd } from "../../../../lib/proxy/failover.ts";
+import { supplyOf } from "../../../../lib/proxy/filters.ts";
 import type { Leases } from "../../../../lib/proxy/pipeline.ts";
 import {
   callerStats,
@@ -187,16 +186,13 @@ export class EdgeSource implements VisitSource {
   async #shortageOf(isPicked: boolean): Promise<"down" | "none" | null> {
     const { namespace, service } = this.trail;
     const { env } = this.#c;
-    const filter = this.#asked.isVisit ? filterOf(this.#asked.question) : NO_FILTER;
+    const { isVisit, call } = this.#asked;
     // Healthy standbys do not help a caller that only the active cluster may serve.
     const lacksActive = !isPicked && env.feature?.rules?.isSingleActive(namespace, service) === true;
-    if (lacksActive && filter.length === 0) return "down";
+    if (lacksActive && !isFiltered(call.query)) return "down";
     const held = await env.mirrored(service);
-    if (!held) return null;
-    const state = { catalog: held.mirror, splits: held.splits, activeOf: () => undefined };
-    const clusters = new ServiceClusters(state, namespace, service);
-    const servers = clusters.serversFor(filter);
-    if (servers.length === 0) return clusters.allowedBy(NO_FILTER).length > 0 ? "none" : null;
-    return lacksActive || !isServed(servers) ? "down" : null;
+    const supply = held && supplyOf(isVisit ? call.query : null, this.trail, held);
+    if (supply === "serving") return lacksActive ? "down" : null;
+    return supply;
   }
 }
