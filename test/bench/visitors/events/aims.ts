@@ -46,7 +46,7 @@ export function missedAims(seeds: readonly Result[], released: Released): string
     unnoticed: [
       ["moved requests", worst("movedRequests"), 0],
       ["doubled requests", worst("doubled"), 0],
-      ["repeated requests of the failing route", worst("retried"), 0],
+      ["requests that were retried after an error", worst("retried"), 0],
       ["cut requests", worst("cut"), 0],
       ["canaries that were not promoted", seeds.filter(({ canary }) => isRelease && canary !== "promoted").length, 0],
     ],

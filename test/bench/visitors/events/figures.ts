@@ -31,7 +31,7 @@ interface Noticed {
   readonly movedRequests: number;
   /** It arrived more than once, although it neither failed nor was a read that met silence. */
   readonly doubled: number;
-  /** It arrived more than once, and its route fails at every copy. */
+  /** It arrived more than once, after an error of the first copy. */
   readonly retried: number;
   /** Its status differs from that in the control. */
   readonly cut: number;
@@ -82,8 +82,8 @@ function noticedIn(all: readonly Outcome[], control: readonly Outcome[]): Notice
   const repeated = all.filter(({ arrivals, kind, metSilence }) => arrivals > (metSilence && kind !== "write" ? 2 : 1));
   return {
     movedRequests: all.filter(hasLeftHome).length,
-    doubled: repeated.filter(({ failsAt }) => !failsAt).length,
-    retried: repeated.filter(({ failsAt }) => failsAt).length,
+    doubled: repeated.filter(({ metError }) => !metError).length,
+    retried: repeated.filter(({ metError }) => metError).length,
     cut: all.filter(({ status }, number) => status !== control[number]?.status).length,
   };
 }

@@ -26,8 +26,8 @@ const PARTICULARS: Partial<Record<Promised, (seeds: Seeds) => string>> = {
     [
       `${cell(seeds, "movedRequests")} moved`,
       `${cell(seeds, "doubled")} doubled`,
+      `${cell(seeds, "retried")} retried`,
       `${cell(seeds, "cut")} cut`,
-      ...(EVENTS[seeds[0].event].application?.later?.failsWith ? [`${cell(seeds, "retried")} retried`] : []),
       ...new Set(seeds.flatMap(({ canary }) => canary ?? [])),
     ].join(", "),
   contained: (seeds) => `${cell(seeds, "alerts")} alerts`,
@@ -57,7 +57,8 @@ const LEGEND = [
   "moved: % that another copy answered. calls, checks: to hubs and to copies, in a minute. told: the first alert that names the copy",
   "stuck: reads of the first minute that failed or waited over 5 s. until: the last such visit",
   "unserved: failed visits, from 3 s after a copy listens. back: visits at the copy, from a minute after its repair",
-  "moved, doubled, cut under also: requests of all clients that reached another copy than their first, arrived twice, or got another status than directly",
+  "moved, under also: requests at another copy than their client's first. doubled: they arrived twice. retried: the same, after an error",
+  "cut: requests that got another status than in the control, which sends them directly",
 ];
 
 export function lineOf(result: Result, hasTimeline: boolean): string {

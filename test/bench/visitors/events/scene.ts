@@ -69,11 +69,14 @@ export interface Outcome extends Visit, Answer {
   readonly reached?: Pick<Copy, "id" | "build"> | undefined;
   /** That copy had answered nothing for `SILENCE_MS` before a second one got the request. */
   readonly metSilence?: boolean;
+  /** That copy has answered it with an error. */
+  readonly metError?: boolean;
 }
 
 interface Arrival {
   readonly copy: Copy;
   readonly at: Millis;
+  status?: number;
 }
 
 export interface Message {
@@ -143,7 +146,8 @@ export class Scene {
   async serve(copy: Copy, path: string, number: string | null | undefined): Promise<number> {
     const at = Number(number ?? -1);
     const visit = this.visits[at];
-    if (visit) this.#arrivals[at]?.push({ copy, at: Date.now() });
+    const arrival: Arrival = { copy, at: Date.now() };
+    if (visit) this.#arrivals[at]?.push(arrival);
     else if (Date.now() >= this.beganAt && this.copies.includes(copy)) this.checks += 1;
     const isPoison = visit?.failsAt === "all" || (visit?.failsAt === "first" && copy === this.copies[0]);
     const status = await copy.answer({
@@ -154,7 +158,8 @@ export class Scene {
       isUnknown: path.startsWith("/.") || (path.startsWith(SCRIPTS) && !path.includes(copy.build)),
     });
     if (status !== CLOSED) this.#answeredAt.getOrInsert(copy, []).push(Date.now());
-    return visit?.failsWith ?? status;
+    arrival.status = visit?.failsWith ?? status;
+    return arrival.status;
   }
 
   /** Plays the control, in which nothing stands between a client and its nearest copy. */
@@ -184,6 +189,7 @@ export class Scene {
         arrivals: arrivals.length,
         reached: arrivals[0]?.copy,
         metSilence: this.#metSilence(arrivals),
+        metError: (arrivals[0]?.status ?? 0) >= 400,
       };
     });
   }
