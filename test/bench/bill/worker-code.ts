@@ -41,7 +41,13 @@ class WorkerRequest extends Request {
 }
 // Hubs register an automatic answer to pings, although none arrives here.
 Object.assign(globalThis, { Request: WorkerRequest, WebSocketRequestResponsePair: class {} });
-Object.assign(globalThis, { IdentityTransformStream: TransformStream });
+/** Simulated bodies always have their stated length. */
+class FixedLengthStream extends TransformStream {
+  constructor(_length: number) {
+    super();
+  }
+}
+Object.assign(globalThis, { IdentityTransformStream: TransformStream, FixedLengthStream });
 
 // Virtual time would pass while Node reads the modules that a hub loads on demand.
 const ENTRY = urlOf("workers/index.ts");
