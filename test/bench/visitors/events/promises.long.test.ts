@@ -19,6 +19,16 @@ const CASES: readonly [string, EventName, SettingName, seed: number][] = [
   ["a page that fails at every copy moves nobody", "bad-page", "quiet", 1],
   ["one visitor's errors move nobody", "bad-visitor", "quiet", 2],
   ["an anonymous caller's errors move nobody", "anonymous", "quiet", 3],
+  ["clients that turn to a slow tool keep their copy, also beside an equally near one", "slow-tool-twins", "quiet", 1],
+  ["a route that turns slow everywhere moves nobody", "slow-route", "busy", 1],
+  ["a slow link at a single worker is opened once", "link-one-worker", "quiet", 1],
+  ["an export of 90 s runs once", "export-90", "busy", 2],
+  ["a write that fails at every copy moves nobody", "write-route-500", "quiet", 1],
+  ["a copy that answers 500 loses the visitors of a jurisdiction", "jurisdiction-500", "quiet", 1],
+  ["a copy with a full disk loses a site's large uploads", "full-disk", "site", 3],
+  ["twelve near copies that answer 500 lose their visitors", "near-12", "quiet", 1],
+  ["a copy with 30 services loses its visitors, and sends one alert", "services-30", "quiet", 1],
+  ["retries add little load while all copies answer 503", "all-503", "site", 3],
 ];
 
 let results: Result[];
