@@ -544,6 +544,14 @@ test("CANARY-13: no hub promotes a version before it has served a write, even if
   expect(lab.visit(60, () => withReads(visits("2")), 20_000)).toBe("50 100 stopped");
 });
 
+test("CANARY-13: a write that one hub has seen served is enough for all", () => {
+  const writes = [
+    { ...WRITE, part: 5 },
+    { ...WRITE, part: 70, hub: "east" },
+  ];
+  expect(started().visit(30, () => [...READS, ...writes])).toBe("10 50 promoted");
+});
+
 test.each([
   ["on the old side", [70, 80], "", "10 50 100 promoted"],
   ["on the old side", [70, 80], "2", "10 50 100 stopped"],

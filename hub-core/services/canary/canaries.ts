@@ -142,8 +142,14 @@ export class Canaries {
       if (entry.hasCounted) this.#nextAt = 0;
       for (const { side, figures } of observed) entry.visitors.count(side, figures);
       const found = entry.comparison.add(observed, now);
-      if (!found && own.report.hasTraffic) continue;
-      const report = { ...own.report, ...addFindings(own.report, found ?? NO_FINDINGS), hasTraffic: true };
+      const hasServedWrite = own.report.hasServedWrite || entry.cohorts.hasServedWrite("new");
+      if (!found && own.report.hasTraffic && hasServedWrite === own.report.hasServedWrite) continue;
+      const report = {
+        ...own.report,
+        ...addFindings(own.report, found ?? NO_FINDINGS),
+        hasTraffic: true,
+        hasServedWrite,
+      };
       entry.copies.set(this.#o.self, { ...own, report });
       const isUrgent = !own.report.hasTraffic || (found && found.compared.new.failed + found.compared.new.slow > 0);
       entry.publishAt = Math.min(entry.publishAt, entry.publishedAt + (isUrgent ? URGENT_REPORT_MS : REPORT_MS));
@@ -293,11 +299,12 @@ export class Canaries {
 
   /** Why this hub does not report the step as complete, although its time may be over (CANARY-13). */
   #holdOf(entry: Entry, now: Millis): Wait | null {
-    const { run, cohorts } = entry;
+    const { run, copies, cohorts } = entry;
     if (run.state !== "running") return null;
     const doubted = cohorts.doubted(now);
     if (doubted) return DOUBTED[doubted];
-    if (!promotesNext(run) || !cohorts.awaitsWrite(now)) return null;
+    if (!promotesNext(run) || !cohorts.expectsWrites(now)) return null;
+    if (copies.values().some((copy) => copy.report.hasServedWrite && isSameRun(copy.run, run))) return null;
     return mayAddStep(run) || !this.#isOverdue(entry, now) ? NO_WRITE : null;
   }
 
@@ -349,8 +356,9 @@ export class Canaries {
     const own = entry.copies.get(this.#o.self);
     const slot = own?.slot ?? this.#freeSlot();
     if (slot === undefined) return;
-    const hasTraffic = own !== undefined && isSameRun(own.run, run) && own.report.hasTraffic;
-    const fresh = { ...NO_FINDINGS, since: this.#mayBegin(run) ? ctx.now : null, isComplete: false, hasTraffic };
+    const { hasTraffic = false, hasServedWrite = false } = own && isSameRun(own.run, run) ? own.report : {};
+    const since = this.#mayBegin(run) ? ctx.now : null;
+    const fresh = { ...NO_FINDINGS, since, isComplete: false, hasTraffic, hasServedWrite };
     this.#publish(
       entry,
       { kind: "canary", slot, run, report: own && isSameStep(own.run, run) ? own.report : fresh },

@@ -119,14 +119,14 @@ export class Cohorts {
     return isDoubtful(this.#keyedReads) ? "keys" : null;
   }
 
-  /** True if the old version serves writes, and the new one has not served any. */
-  awaitsWrite(now: Millis): boolean {
-    const { ofRun, seenAt } = this.#writes;
-    const hasServed = (side: Side): boolean => {
-      const { requests, failed, refused } = this.#tally(ofRun[side]);
-      return requests > failed + refused;
-    };
-    return now - seenAt.old <= PATIENCE_MS && hasServed("old") && !hasServed("new");
+  hasServedWrite(side: Side): boolean {
+    const { requests, failed, refused } = this.#tally(this.#writes.ofRun[side]);
+    return requests > failed + refused;
+  }
+
+  /** True if the old version serves writes, and has had one lately. */
+  expectsWrites(now: Millis): boolean {
+    return now - this.#writes.seenAt.old <= PATIENCE_MS && this.hasServedWrite("old");
   }
 
   /** The side that has had enough requests with keys, while the other has had none for as long as a step lasts. */

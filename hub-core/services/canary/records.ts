@@ -1,5 +1,5 @@
 /** The record in which a hub keeps its copy of a service's canary, and reports what its edges have counted. */
-import { bool, type Decoded, f64, list, nullable, oneOf, struct, text, uint } from "../../base/wire/codec.ts";
+import { bool, type Decoded, f64, list, nullable, oneOf, since, struct, text, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
 import { USUAL_RULES } from "../record-rules.ts";
 
@@ -55,6 +55,8 @@ const report = struct({
   /** See `Evidence`. */
   errors: list(f64, MAX_BETS),
   latency: list(f64, MAX_BETS),
+  /** True if the new version has served a visitor's write during any step of the run. */
+  hasServedWrite: since(18, bool, false),
 });
 
 export type Counts = Decoded<typeof counts>;
