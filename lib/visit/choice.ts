@@ -249,7 +249,7 @@ export class VisitChoice implements Choice {
     const { cautioned, unranked } = health.endpoints;
     if (cautioned.length === 0) return found;
     // No hub would learn the result of a trial.
-    const isWanted = mayTry && health.watchesReads && !health.isCutOff;
+    const isWanted = mayTry && health.isJudged && !health.isCutOff;
     const isFine = (target: Target): boolean => this.#isInShare(target, isWanted);
     // The router names only one side of a split. Visitors leave it for a fault, but not for load.
     const mayStay = found.some((each) => isFine(each) || !isDoubted(this.#cautionOf(each)));

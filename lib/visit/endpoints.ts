@@ -38,8 +38,7 @@ export class Endpoints {
   readonly unranked: Cautioned[] = [];
   /** The median duration of the service's requests, or 0 if it is short or unknown. */
   readonly usualMs: DurationMs;
-  /** False if no hub would say that the service is overloaded. */
-  readonly isJudged: boolean;
+
   readonly areAllSlow: boolean;
   readonly #usual: UsualTimes | undefined;
   /** By `keyOf`. */
@@ -58,7 +57,7 @@ export class Endpoints {
     const usual = findings.usual_times?.find((each) => concerns(each, name));
     this.#usual = usual;
     this.usualMs = usual?.ms ?? 0;
-    this.isJudged = findings.usual_times !== undefined;
+
     this.areAllSlow = usual?.areAllSlow ?? false;
     const isPublic = ({ url }: Weighted): boolean => !isTunnel(url) && (!URL.canParse(url) || endpointOf(url).isPublic);
     this.arePrivate = !clusters.some(({ record }) => record.endpoints.some(isPublic));

@@ -93,7 +93,7 @@ function sourceOf(scene: Scene, visit: Visit, reports: string[]): VisitSource {
     reportUnreachable: () => undefined,
     reportTrouble: () => undefined,
     countBroken: () => void reports.push("broken"),
-    watchesReads: true,
+    isJudged: true,
     hasRoomForSample: () => true,
     sample: () => void reports.push("sample"),
     keep: () => undefined,

@@ -61,7 +61,7 @@ export interface VisitRules<E = unknown> extends PassageRules {
   readonly takesCautions: boolean;
   /** Reports some attempts to the hubs, which judge endpoints and canaries by them. */
   readonly sampling: typeof Sampling | null;
-  /** A slow read is `hedged` after the limits' delay, or `checked` as `SlowRead` describes. */
+  /** Whether `SlowRead` advises the hedging of a read. */
   readonly slowRead: "checked" | "hedged";
   /** Whether a self-hosted edge tests the connection before every write, so that writes fail over as on Cloudflare. */
   readonly provesEveryWrite: boolean;
@@ -96,7 +96,7 @@ export const SITE_RULES: VisitRules<Page> = {
   chunkedUploads: withMeasuredLength,
 
   affinity: "cookie",
-  spreadsByAddress: false,
+  spreadsByAddress: true,
   triesLastResorts: true,
   awaitsCatalog: true,
   takesCautions: true,

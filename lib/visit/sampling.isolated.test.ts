@@ -30,7 +30,7 @@ function attempt(payload: Payload, address = "203.0.113.9", stickyKey?: string) 
     endpoints: new Endpoints({ namespace: "default", service: "web" }, [], {}, { mayBePrivate: true, mayBeBare: true }),
     sampler: new Sampler(),
     stickyKey,
-    watchesReads: true,
+    isJudged: true,
     hasRoomForSample: () => true,
     sample: (sample) => void samples.push(sample),
     reportTrouble: () => undefined,

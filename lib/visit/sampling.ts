@@ -7,14 +7,12 @@ import type { Ended } from "../proxy/attempt.ts";
 import type { Target } from "../proxy/candidates.ts";
 import { endingOf, hasFiniteBody, isFailure, isFromCache, statusOf } from "../proxy/ending.ts";
 import type { Observer } from "../proxy/failover.ts";
-import { keyOf } from "../proxy/outliers.ts";
 import { isLagging, mayAwaitClient, mayBeIdle, type Payload, type UploadProgress } from "../proxy/payload.ts";
 import { type Answer, type BodyEnd, STALL_MS } from "../proxy/transport.ts";
-import { sleep } from "../waits.ts";
 import { stickyKeyOf } from "./affinity.ts";
 import { mayStemFromMove } from "./moves.ts";
 import type { VisitContext } from "./proxied-visit.ts";
-import { type HealthSource, healthOf, type VisitSource } from "./source.ts";
+import { type HealthSource, healthOf } from "./source.ts";
 import { kindOf, type Visit, type VisitedService } from "./visit.ts";
 
 /** Whether the request tests a doubted endpoint, or leaves its session to test a peer. */
@@ -42,7 +40,6 @@ export class Sampling implements Observer {
   trial: Trial = null;
   readonly #visit: Visit;
   readonly #service: VisitedService;
-  readonly #source: VisitSource;
   readonly #health: HealthSource;
   #followed: Followed[] | undefined;
   #attempts = 0;
@@ -50,7 +47,6 @@ export class Sampling implements Observer {
   constructor({ visit, service, source }: VisitContext) {
     this.#visit = visit;
     this.#service = service;
-    this.#source = source;
     this.#health = healthOf(source);
   }
 
@@ -60,7 +56,7 @@ export class Sampling implements Observer {
     const health = this.#health;
     const { sampler } = health;
     this.#attempts += 1;
-    if (!health.watchesReads || !health.hasRoomForSample()) return false;
+    if (!health.isJudged || !health.hasRoomForSample()) return false;
     if (!sampler.takes(target.cluster_id, health.stickyKey ?? stickyKeyOf(this.#visit), now)) return false;
     if (!mayEject && !health.hasCanary()) return false;
     const base = this.#baseOf(target, now);
@@ -96,16 +92,16 @@ export class Sampling implements Observer {
     if (!followed) return;
     const ms = waitedMsOf(followed);
     // The fault may lie between two servers, and an ejection would end the sessions at all of them. The node's own check
-    // sees an application that refuses connections. This sample replaces an overdue one, and counts as nothing.
-    if (ending === "unsent" && isNodeEndpoint(target.url))
+    // sees an application that refuses connections.
+    const isOfMesh = ending === "unsent" && isNodeEndpoint(target.url);
+    // A hedge that has lost has had less time than its rival. This sample replaces an overdue one, and counts as nothing.
+    if (isOfMesh || (ending === "late" && followed.base.isRepeat))
       return this.#health.sample({ ...followed.base, result: "waiting", ms: 0 }, false);
-    // A hedge that has lost was cancelled before its time could say anything.
-    if (ending === "late" && followed.base.isRepeat && ms < LATE_MS) return;
     if ((answer && isFromCache(answer)) || mayBeVisitorsFault(followed, { ending, answer })) return;
     const result = this.#resultOf({ ending, answer });
     // A trial's longer wait would pass for the usual time of a long poll.
     if (ending === "late" && ms < WAITING_MARKS_MS[this.trial ? 1 : 0])
-      return this.#reportOvertaken(followed, Math.min(ms, WAITING_MARKS_MS[0] - 1));
+      return this.#report(followed, "unanswered", Math.min(ms, WAITING_MARKS_MS[0] - 1), false);
     if (!answer || result !== "served" || !(answer.endsWithStatus || hasFiniteBody(this.#visit.method, answer)))
       return this.#reportResponse(followed, result, ms, answer);
     followed.head = { ms, answer };
@@ -170,19 +166,6 @@ export class Sampling implements Observer {
       isDocument: method === "GET" && (headers.get("accept")?.startsWith("text/html,application/xhtml") ?? false),
       isRepeat: this.#attempts > 1,
     };
-  }
-
-  /** A hedge has won. That is worth a call to the hubs only if the endpoint's silence outlasts a pause. */
-  #reportOvertaken(followed: Followed, ms: DurationMs): void {
-    const { target, base } = followed;
-    this.#report(followed, "unanswered", ms, false);
-    if (this.trial) return;
-    const reporting = sleep(WAITING_MARKS_MS[0] - ms).then(() => {
-      if (this.#source.stats.outliers.hasRespondedSince(keyOf(target), base.at)) return;
-      this.#health.reportUnreachable(target);
-      this.#report(followed, "unanswered", WAITING_MARKS_MS[0]);
-    });
-    this.#health.keep(reporting);
   }
 
   #of(target: Target): Followed | undefined {

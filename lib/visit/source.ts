@@ -98,8 +98,8 @@ export interface HealthSource {
   readonly stickyKey?: string | undefined;
   /** What the visit's filter means for its samples. Undefined without a filter. */
   readonly restriction?: Pick<Sample, "filter" | "isSteered"> | undefined;
-  /** False at an edge that has no findings from a hub. No hub may then judge samples, or stop the hedges of an overload. */
-  readonly watchesReads: boolean;
+  /** False at an edge that has no findings from a hub. No hub may then judge its samples. */
+  readonly isJudged: boolean;
   hasRoomForSample(): boolean;
   /** An urgent sample is worth a call to the hubs before one is due. */
   sample(sample: Sample, isUrgent: boolean): void;

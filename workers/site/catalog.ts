@@ -244,8 +244,8 @@ export class SiteCatalog {
     } as const;
     const usual = active === undefined ? onItsSide(question, splits) : { ...question, active };
     const asked = changes ? { ...usual, ...changes } : usual;
-    // Two builds may have different files of one name, so the requests of a page must not be spread over both.
-    const key = sticky ?? (this.releaseOf(service) && address) ?? String(seed());
+    // A client keeps its copy among equal ones, because it may have a session there, or a page of that build.
+    const key = sticky ?? address ?? String(seed());
     return choicesOf(this.#tables, askedOf(asked, askedAt, now), key, now);
   }
 

@@ -603,7 +603,7 @@ describe("TRAFFIC-20: tracing a request", () => {
     const world = new World({ timeout_ms: 6_000 });
     await world.visit();
     world.does.a = world.does.b = hangs;
-    void world.start("/", {}, { method: "POST" });
+    void world.start("/", { "user-agent": "another" }, { method: "POST" });
     await world.pass(2_100);
     expect(await listed(world)).toMatchObject([{ kind: "slow", status: null }]);
     await world.pass(2_100);

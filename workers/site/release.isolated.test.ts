@@ -64,15 +64,16 @@ test("CANARY-12: a file of another version sets neither that version's session n
 });
 
 test.each([
-  ["one of two equal clusters with different versions", "2.0.0", 1],
-  ["both equal clusters of one version", "1.0.0", 2],
-])("CANARY-12: without affinity, a visitor gets %s", async (_, version, count) => {
+  ["different versions", "2.0.0"],
+  ["one version", "1.0.0"],
+])("CANARY-12: without affinity, each address keeps one of two equal clusters with %s", async (_, version) => {
   const world = new World();
   world.put("a", { service: { version: "1.0.0" } });
   world.put("b", { service: { version } });
   const served = new Set<string>();
-  for (let n = 0; n < 12; n++) served.add(await world.read("/app.js"));
-  expect(served.size).toBe(count);
+  for (let n = 0; n < 36; n++)
+    served.add(`${await world.read("/app.js", { "cf-connecting-ip": `203.0.113.${n % 12}` })}${n % 12}`);
+  expect([served.size, new Set([...served].map(([copy]) => copy)).size]).toEqual([12, 2]);
 });
 
 test.each([

@@ -20,7 +20,7 @@ import type { SiteVisit } from "./visit.ts";
 
 export class SiteSource implements VisitSource, HealthSource {
   readonly health: HealthSource = this;
-  readonly watchesReads = true;
+  readonly isJudged = true;
   readonly trail: Trail;
   readonly stats: Service;
   readonly spillable: Spillable;
@@ -179,7 +179,7 @@ export class SiteSource implements VisitSource, HealthSource {
   }
 
   #withSiblings(targets: Target[]): Target[] {
-    return this.endpoints.withSiblings(targets, this.spillable.sticky);
+    return this.endpoints.withSiblings(targets, this.spillable.sticky ?? this.#visit.address);
   }
 
   #updateSoon(now?: Millis): void {

@@ -15,6 +15,7 @@ interface Copy {
   readonly at?: typeof FRANKFURT;
   readonly endpoints?: number;
   readonly record?: object;
+  readonly service?: string;
 }
 interface Place {
   readonly cluster: string;
@@ -25,9 +26,10 @@ interface Place {
 type Outcome = (request: string, place: Place) => number | "failed";
 
 /** Each visit goes to a random endpoint of the given clusters. In a request, `*` stands for a number and `~` for a name. */
-function federation(copies: readonly Copy[], { services = ["web"], seed = 1 } = {}) {
+function federation(copies: readonly Copy[], { services: usual = ["web"], seed = 1 } = {}) {
   const catalog = new MemoryCatalog().putHub(hubView({ hubId: "hub", at: FRANKFURT }));
-  const places = copies.flatMap(({ id, at = FRANKFURT, endpoints = 1, record }): Place[] => {
+  const places = copies.flatMap(({ id, at = FRANKFURT, endpoints = 1, record, service }): Place[] => {
+    const services = service ? [service] : usual;
     const urls = Array.from({ length: endpoints }, (_, n) => `https://${id}-${n}.example`);
     const [offered] = clusterView(id, { service: { name: "web" } }).record.services;
     const own = {
@@ -84,7 +86,7 @@ const quick: Outcome = () => 50;
 const TWO = [{ id: "eu" }, { id: "us", at: ASHBURN }];
 const SEEDS = [1, 2, 3, 4, 5];
 
-describe("PASSIVE-16", () => {
+describe("PASSIVE-16: evidence against a copy", () => {
   test.each([
     ["POST /mcp", ["POST /mcp"], 3_000],
     ["POST /mcp", ["POST /mcp"], 35_000],
@@ -136,7 +138,7 @@ describe("PASSIVE-16", () => {
   });
 });
 
-describe("PASSIVE-15", () => {
+describe("PASSIVE-15: shared faults", () => {
   const near = (count: number, degrees: number): Copy[] =>
     Array.from({ length: count }, (_, n) => ({ id: `eu${n}`, at: { latitude: 45, longitude: (n % 10) * degrees } }));
   const names = (count: number) => Array.from({ length: count }, (_, n) => `s${n}`);
@@ -145,6 +147,7 @@ describe("PASSIVE-15", () => {
     ["32 endpoints", [{ id: "eu", endpoints: 32 }], ["web"], 32],
     ["100 services", [{ id: "eu" }], names(100), 100],
     ["10 services at 10 endpoints", [{ id: "eu", endpoints: 10 }], names(10), 100],
+    ["30 services with a cluster each", names(30).map((service) => ({ id: `eu-${service}`, service })), names(30), 30],
     ["200 copies in a city", near(200, 0), ["web"], 200],
     ["200 copies on a continent", near(200, 2), ["web"], 200],
   ];

@@ -29,7 +29,7 @@ interface Standing {
   /** It is suspect or ejected, and has not recovered. */
   readonly isDoubted: boolean;
   readonly isEjected: boolean;
-  /** Its failures are still too few or too brief for a verdict. */
+  /** Its failures are still too few or too brief for a verdict, and no repeatable read could show more. */
   readonly isUnsure: boolean;
   /** They have all happened at about one moment. */
   readonly isBurst: boolean;

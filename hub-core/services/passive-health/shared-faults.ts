@@ -8,6 +8,7 @@ import {
   isDomain,
   keyOfEndpoint,
   type LocatedEndpoint,
+  type Spread,
 } from "../traffic/failure-domains.ts";
 import type { Caution } from "../traffic/findings.ts";
 import { isFile } from "../traffic/kinds.ts";
@@ -20,8 +21,6 @@ import type { Verdicts } from "./verdicts.ts";
 import { RECOVERY, tellingFor, type Watched, type WatchedEndpoint } from "./watched.ts";
 import type { Watchlist } from "./watchlist.ts";
 
-/** Two members are judged one by one soon enough. */
-const LEAST_FAILING = 3;
 /** A member that has never failed needs only this many successes. */
 const LEAST_SERVED = 2;
 
@@ -84,13 +83,13 @@ export class SharedFaults {
         history.hasBad && history.recent(now).some(({ isBad, at, ms }) => isBad && now - at - ms < IDLE_MS),
     );
     const endpoints = failed.length > 0 ? this.#watchlist.endpoints : [];
-    for (const { name, parts } of failed.flatMap(({ located }) => domainsOf(located))) {
+    for (const { name, spread } of failed.flatMap(({ located }) => domainsOf(located))) {
       if (seen.has(keyOfEndpoint(name))) continue;
       seen.set(keyOfEndpoint(name), name);
       const domainOf = this.lookup();
       const members = endpoints.filter(({ located }) => contains(name, located));
       const isCovered = members.every(({ located }) => isWider(domainOf(located), name, located));
-      const spared = isCovered ? null : sparedOf(members, parts, now);
+      const spared = isCovered ? null : sparedOf(members, spread, now);
       if (!spared) continue;
       this.#watchlist.watch(name).spared = spared.map((each) => each.name);
       yield this.#merged(name, now);
@@ -139,11 +138,7 @@ function isWider(first: EndpointName | undefined, second: EndpointName, member: 
  * Returns the members that have served while most others failed, or null if the members share no fault. Members without
  * samples are taken to share it, because finding out would cost a visitor for each of them.
  */
-function sparedOf(
-  members: readonly WatchedEndpoint[],
-  parts: readonly (keyof LocatedEndpoint)[],
-  now: Millis,
-): WatchedEndpoint[] | null {
+function sparedOf(members: readonly WatchedEndpoint[], spread: Spread, now: Millis): WatchedEndpoint[] | null {
   const sparedBy = (historyOf: (member: WatchedEndpoint) => History): WatchedEndpoint[] | null => {
     const latest = members.flatMap((member) => {
       const recent = historyOf(member).recent(now);
@@ -151,7 +146,8 @@ function sparedOf(
       return last ? { member, last, failedAt: recent.findLast(({ isBad }) => isBad)?.at ?? -Infinity } : [];
     });
     const failing = latest.filter(({ last }) => last.isBad);
-    if (parts.some((part) => new Set(failing.map(({ member }) => member.located[part])).size < LEAST_FAILING))
+    const parts = Object.entries(spread) as [keyof Spread, number][];
+    if (parts.some(([part, least]) => new Set(failing.map(({ member }) => member.located[part])).size < least))
       return null;
     const since = medianOf(failing.map(({ last }) => last.at));
     const serving = latest.filter(({ last }) => !last.isBad && last.at >= since);

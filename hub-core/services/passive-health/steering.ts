@@ -11,7 +11,16 @@ import { type EndpointName, LATE_MS, type Sample } from "../traffic/samples.ts";
 import type { Judged } from "./history.ts";
 import { Overload } from "./overload.ts";
 import { returnedAfter, rounded, Share, trialsAfter } from "./share.ts";
-import { EJECT_AFTER_MS, isProof, MAX_WATCHED, RECOVERY, serviceOf, tellingFor, type Watched } from "./watched.ts";
+import {
+  areWrites,
+  EJECT_AFTER_MS,
+  isProof,
+  MAX_WATCHED,
+  RECOVERY,
+  serviceOf,
+  tellingFor,
+  type Watched,
+} from "./watched.ts";
 
 /** The suspicion or the ejection of an endpoint. */
 export type Doubt = Pick<Caution, "state" | "kinds" | "changedAt">;
@@ -110,14 +119,17 @@ export class Steering {
     const isLoad = bad.length > 0 ? mayBeLoad(recent.slice(recent.indexOf(bad[0] as Judged))) : share.mayBeLoad;
     const isEjected = doubt?.state === "ejected";
     const lastedMs = (bad.at(-1)?.at ?? 0) - (watched.doubtedSince ?? 0);
+    const breaksBodies = bad.some(({ isInBody }) => isInBody);
+    // Reads that a peer can repeat settle any other doubt.
+    const needsRisk = breaksBodies || areWrites(doubt?.kinds ?? []);
     const standing = {
       // An endpoint that was overloaded must take its part again before its peers are overloaded in turn.
       isDoubted: doubt !== undefined && !(isLoad && served.length >= RECOVERY.served),
       isEjected,
-      isUnsure: !isEjected && (bad.length < SURE_AFTER || lastedMs < EJECT_AFTER_MS),
+      isUnsure: needsRisk && !isEjected && (bad.length < SURE_AFTER || lastedMs < EJECT_AFTER_MS),
       isBurst: !isEjected && lastedMs < LATE_MS,
       mayBeLoad: isLoad,
-      breaksBodies: bad.some(({ isInBody }) => isInBody),
+      breaksBodies,
       served: served.length,
       testedAt: Math.max(bad.at(-1)?.at ?? 0, served.at(-1)?.at ?? 0),
     };

@@ -26,16 +26,21 @@ export function areasOf({ latitude, longitude }: Coordinates): Pick<LocatedEndpo
   };
 }
 
-/** The domains of an endpoint, each with the parts in which its failing members must differ. The widest comes first. */
-export function domainsOf(member: LocatedEndpoint): { name: EndpointName; parts: (keyof LocatedEndpoint)[] }[] {
+/** The least number of different values that the failing members of a domain must have in each part of their names. */
+export type Spread = Partial<Record<keyof LocatedEndpoint, number>>;
+
+/** The widest comes first. Two members are judged one by one soon enough. */
+export function domainsOf(member: LocatedEndpoint): { name: EndpointName; spread: Spread }[] {
   const { namespace, service, cluster, endpoint } = member;
   const all = { namespace, service, cluster, endpoint: EVERY_ENDPOINT };
   return [
-    { name: { ...all, cluster: member.continent }, parts: ["city"] },
-    { name: { ...all, cluster: member.city }, parts: ["cluster"] },
-    { name: { ...all, service: EVERY_SERVICE }, parts: ["service", "endpoint"] },
-    { name: all, parts: ["endpoint"] },
-    { name: { ...all, service: EVERY_SERVICE, endpoint }, parts: ["service"] },
+    // A sites file gives each service clusters of its own. Those in one city need not share a server, so more must fail.
+    { name: { ...all, service: EVERY_SERVICE, cluster: member.city }, spread: { service: 6, cluster: 6 } },
+    { name: { ...all, cluster: member.continent }, spread: { city: 3 } },
+    { name: { ...all, cluster: member.city }, spread: { cluster: 3 } },
+    { name: { ...all, service: EVERY_SERVICE }, spread: { service: 3, endpoint: 3 } },
+    { name: all, spread: { endpoint: 3 } },
+    { name: { ...all, service: EVERY_SERVICE, endpoint }, spread: { service: 3 } },
   ];
 }
 

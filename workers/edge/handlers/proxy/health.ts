@@ -88,7 +88,7 @@ export class EdgeHealth implements HealthSource {
     return canary && this.#kept.filters.marksOf(method, this.#query, trail, canary);
   }
 
-  get watchesReads(): boolean {
+  get isJudged(): boolean {
     return this.#env.feature?.findings.usual_times !== undefined;
   }
 
