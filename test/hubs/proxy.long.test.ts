@@ -396,13 +396,14 @@ test("LAT-11: the proxy times handshakes with the clusters that it uses, and rou
   expect(await kinds("from=Chicago")).toEqual([undefined, undefined]);
 }, 180_000);
 
-test("SPILL-10: a cluster that has become slow passes its clients on, unless they ask for the nearest", async () => {
+test("SPILL-16: a cluster that has become slow passes its reads on, unless they ask for the nearest", async () => {
   let delayMs = 0;
   await cluster("weary", "search", 39, (_, response) => void setTimeout(() => response.end(), delayMs));
   await cluster("rested", "search", 10, (_, response) => void response.end());
   const visit = async (strategy = "best"): Promise<string> => {
     const sent = { "x-mpreg-position": "39,-77", "x-mpreg-strategy": strategy };
-    const { headers } = await fetch(new URL("/proxy/search/", us.url), { method: "POST", headers: sent });
+    // A GET would be hedged.
+    const { headers } = await fetch(new URL("/proxy/search/", us.url), { method: "OPTIONS", headers: sent });
     return `${headers.get("x-mpreg-cluster")} for ${headers.get("x-mpreg-spilled-from")}`;
   };
   for (let i = 0; i < 30; i++) expect(await visit()).toBe("weary for null");
