@@ -24,8 +24,6 @@ export interface CanaryMarks {
 }
 
 const MAX_FILTERS = 256;
-/** A batch has many samples, so each leaves out the long terms of its filter. */
-const MAX_SAMPLED_TERM = 128;
 
 /** The filters of one service's visits. `canary` is the catalog while a canary of the service runs, and otherwise null. */
 export class VisitFilters {
@@ -37,15 +35,10 @@ export class VisitFilters {
   };
 
   /** Undefined for a visit without a filter. */
-  restrictionOf(
-    query: RouteQuery,
-    name: ServiceName,
-    canary: Catalog | null,
-  ): Pick<Sample, "filter" | "isSteered"> | undefined {
-    const all = filterOf(constraintsIn(query));
-    if (all.length === 0) return undefined;
-    const filter = all.filter(({ values }) => values.join().length <= MAX_SAMPLED_TERM);
-    return canary && !this.#reachesBoth(all, name, canary) ? { filter, isSteered: true } : { filter };
+  restrictionOf(query: RouteQuery, name: ServiceName, canary: Catalog | null): Pick<Sample, "isSteered"> | undefined {
+    const filter = filterOf(constraintsIn(query));
+    if (filter.length === 0) return undefined;
+    return canary && !this.#reachesBoth(filter, name, canary) ? { isSteered: true } : {};
   }
 
   marksOf(method: string, query: RouteQuery, name: ServiceName, canary: Catalog): CanaryMarks {

@@ -97,7 +97,7 @@ export interface HealthSource {
   /** The key that the caller has given. All visits with it go to one cluster, so they count as those of one visitor. */
   readonly stickyKey?: string | undefined;
   /** What the visit's filter means for its samples. Undefined without a filter. */
-  readonly restriction?: Pick<Sample, "filter" | "isSteered"> | undefined;
+  readonly restriction?: Pick<Sample, "isSteered"> | undefined;
   /** False at an edge that has no findings from a hub. No hub may then judge its samples. */
   readonly isJudged: boolean;
   hasRoomForSample(): boolean;

@@ -144,3 +144,11 @@ test("ROUTE-64: if the shares add up to 1, an unlisted version gets no clients",
     expect([asked.chosen, ...asked.alternatives]).toHaveLength(api === arms ? 1 : 2);
   }
 });
+
+test("ROUTE-63: the sides that a filter allows divide the clients of the others by their shares", () => {
+  const api = [0.05, 0.45, 0.5].map((share, at) => ({ version: ["2.x", "1.x", "3.x"][at] as string, tags: [], share }));
+  const { ask, put } = world({ api });
+  put("third", "3.0.0");
+  const onNew = CLIENTS.filter((client) => ask(client, { version: "<3" }).chosen.cluster_id === "new");
+  expect(onNew.length / CLIENTS.length).toBeCloseTo(0.1, 1);
+});

@@ -77,7 +77,7 @@ test("SERVE-1: filters that allow the same copies are one group, unless they all
   expect(found.map(({ text }) => text)).toEqual(["", "jurisdiction eu", "tags left", "tags gone"]);
 });
 
-test("SERVE-1: the able copies and the last resorts are those at which the router lets a visit arrive", () => {
+test("SERVE-1: the able copies and the last resorts are those at which the router lets a visit arrive", async () => {
   const anyCluster = fc.record({
     state: fc.constantFrom({}, {}, FAILS, IN_WINDOW, { state: "draining", draining: true } as const),
     jurisdiction: fc.constantFrom("eu", null),
@@ -95,7 +95,7 @@ test("SERVE-1: the able copies and the last resorts are those at which the route
     [{ version: "2.0.0", tags: [], share: 0.5, canary: "running" }],
     [{ version: "2.0.0", tags: [], share: 0, canary: "stopped" }],
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyCluster, { minLength: 1, maxLength: 4 }), anyFilter, anyArms, (clusters, asked, arms) => {
       const specs = clusters.map(({ state, jurisdiction, ...service }, i) => [
         `c${i}`,

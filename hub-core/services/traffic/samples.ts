@@ -1,6 +1,5 @@
 /** Single attempts, from which hubs judge endpoints and versions. They hold hashes instead of paths and addresses. */
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
-import type { VisitorFilter } from "../serving/visitor-filter.ts";
 
 /**
  * - `served`: the response began with a status below 400, and its body did not fail.
@@ -35,9 +34,7 @@ export interface Sample extends EndpointName {
   readonly visitor: number;
   /** The hash of the address and the browser, if `visitor` is that of a sticky key, which many people may share. */
   readonly client?: number | undefined;
-  /** Only the clusters that it allows could have served the visit. Absent if the visit had none. */
-  readonly filter?: VisitorFilter | undefined;
-  /** The filter allows only one version of a running canary. */
+  /** The visit's filter allows only one version of a running canary. */
   readonly isSteered?: boolean | undefined;
   readonly page: number;
   /** Equal for requests that the same code probably handles, such as `GET /item/1` and `GET /item/2`. */
