@@ -1,6 +1,6 @@
 /** The transport of a Worker, on `fetch`. The edge's proxy and the site Worker share it. */
 
-import type { sendThroughTunnel, Tunnels } from "../../../addons/tunnels/edge/send.ts";
+import { sendThroughTunnel, type Tunnels } from "../../../addons/tunnels/edge/send.ts";
 import { isTunnel } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { Log } from "../../../hub-core/base/telemetry/log-events.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
@@ -102,7 +102,7 @@ export class FetchTransport implements Transport<Response> {
     // The cache would fetch the whole file for a `HEAD`.
     const caching = method === "HEAD" ? undefined : this.#outgoing.caching?.(target);
     try {
-      if (isTunnelled) return await sendTunnelled(tunnels, target, path, init, mustProve, fence);
+      if (isTunnelled) return await sendThroughTunnel(tunnels, target, path, init, mustProve, fence);
       const answer = await this.#fetch(address, path, init, caching);
       if (method !== "GET" || !isUndecodableRange(answer, headers)) return answer;
       // A proxy may answer with the whole file (RFC 9110 §14.2), which can be decoded. Later attempts keep the range.
@@ -155,7 +155,7 @@ export class FetchTransport implements Transport<Response> {
     headers.set("user-agent", USER_AGENT);
     const init = { method: "HEAD", headers, redirect: "manual", signal } as const;
     const answer = await (isTunnel(target.url)
-      ? sendTunnelled(this.#outgoing.tunnels, target, path, init, false)
+      ? sendThroughTunnel(this.#outgoing.tunnels, target, path, init, false)
       : this.#fetch(target.url, path, init));
     this.discard(answer);
     return answer;
@@ -226,9 +226,4 @@ async function findListener(network: Fetcher, address: string, signal: AbortSign
   } finally {
     socket.close().catch(() => undefined);
   }
-}
-
-/** Most federations have no tunnel, so a new isolate does not load this code with the proxy. */
-async function sendTunnelled(...call: Parameters<typeof sendThroughTunnel>): Promise<Response> {
-  return (await import("../../../addons/tunnels/edge/send.ts")).sendThroughTunnel(...call);
 }
