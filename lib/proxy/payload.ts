@@ -42,8 +42,8 @@ interface Streamed {
   /** True while the cluster has not taken even the beginning of a file that was too large to get a length. */
   readonly isUnread?: () => boolean;
   readonly progress?: UploadProgress;
-  /** Takes `stream`, and returns one whose end `progress` shows. Without it, the runtime passes the body on unseen. */
-  readonly watched?: () => ReadableStream;
+  /** Replaces `stream` by one whose end `progress` shows. Without it, the runtime passes the body on unseen. */
+  readonly watch?: () => void;
 }
 
 /** How much of its body the client has sent. */
@@ -90,16 +90,19 @@ export async function payloadOf(request: Upload, maxBytes: number, now = Date.no
 /** The runtime moves the bytes, which costs the Worker no CPU time. */
 function passedOn(stream: ReadableStream, length: number): Streamed {
   const progress: UploadProgress = { bytes: 0, endedAt: null };
-  const watched = (): ReadableStream => {
+  const watch = (): void => {
+    // An attempt that was never sent has left the stream for the next one.
+    if (payload.stream !== stream) return;
     const { readable, writable } = new FixedLengthStream(length);
     // A failure ends the attempt through `readable`.
     stream.pipeTo(writable).then(
       () => (progress.endedAt = Date.now()),
       () => undefined,
     );
-    return readable;
+    payload.stream = readable;
   };
-  return { kind: "stream", stream, broken: null, length, movedAt: () => 0, progress, watched };
+  const payload = { kind: "stream" as const, stream, broken: null, length, movedAt: () => 0, progress, watch };
+  return payload;
 }
 
 /**

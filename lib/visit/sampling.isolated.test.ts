@@ -63,7 +63,8 @@ describe.each([
     body.enqueue(new Uint8Array(HALF));
     const payload = (await payloadOf(uploadOf(request), Infinity)) as Extract<Payload, { kind: "stream" }>;
     const begun = attempt(payload);
-    (payload.watched?.() ?? (payload.stream as ReadableStream)).pipeTo(new WritableStream()).catch(() => undefined);
+    payload.watch?.();
+    (payload.stream as ReadableStream).pipeTo(new WritableStream()).catch(() => undefined);
     const finishAfter = async (ms: number): Promise<void> => {
       await vi.advanceTimersByTimeAsync(ms);
       body.enqueue(new Uint8Array(HALF));

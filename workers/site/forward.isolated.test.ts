@@ -1,6 +1,8 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import { tunnelUrl } from "../../hub-core/base/network/endpoint-address.ts";
 import { selected } from "../../hub-core/services/traffic/request-list.ts";
 import { plainPage } from "../../lib/visit/pages.ts";
+import type { SiteEnv } from "./env.ts";
 import { FAR, hangs, refuses, World } from "./world.test-helper.ts";
 
 const CRITICAL = { record: { state: "critical" } } as const;
@@ -638,4 +640,16 @@ test("REG-150: an endpoint that fails its check gets no request, and loses its s
   await world.update();
   const moved = await world.visit("/", { cookie });
   expect([await moved.text(), moved.headers.has("set-cookie")]).toEqual(["x", true]);
+});
+
+test("a sampled upload goes whole to the next cluster if the tunnel of the first is closed", async () => {
+  const world = new World();
+  world.region.put("a", tunnelUrl(0), ["web"]);
+  world.put("b", { at: FAR });
+  world.does.b = async (request) => new Response(`${(await request.arrayBuffer()).byteLength} bytes`);
+  const body = new Uint8Array(100_000);
+  const gateway = { fetch: vi.fn(() => Promise.reject(new Error("closed"))) };
+  world.env = { ...world.env, TUNNELS: gateway } as unknown as SiteEnv;
+  const read = await world.read("/", { "content-length": `${body.length}` }, { method: "POST", body });
+  expect([read, gateway.fetch.mock.calls.length > 0]).toEqual(["100000 bytes", true]);
 });

@@ -184,7 +184,8 @@ export class FetchTransport implements Transport<Response> {
 function contentOf(payload: Payload, isFollowed: boolean | undefined): [body: BodyInit | null, length: number | null] {
   if (payload.kind === "none") return [null, null];
   if (payload.kind === "kept") return [payload.bytes, payload.bytes.byteLength];
-  return [(isFollowed && payload.watched?.()) || (payload.stream as ReadableStream), payload.length];
+  if (isFollowed) payload.watch?.();
+  return [payload.stream as ReadableStream, payload.length];
 }
 
 function isUnsent(sent: Promise<Response>): Promise<boolean> {
