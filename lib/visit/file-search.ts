@@ -24,6 +24,9 @@ const MAX_BUILDS_ASKED = 3;
 const MAX_ATTEMPTS = 2;
 /** A browser asks for the scripts of a page within this time. Later requests may come from another tab. */
 const LOADING_MS: DurationMs = 5_000;
+/** A bundler has put a hash into the path, as in `app-Bx3k9aQz.js` and `main.3f9c2ab1.css`, or does so for the whole folder. */
+const HASHED =
+  /[-.]((?![-a-z]{8}|[a-z]+-\d+\.)[\w-]{8}|[\da-f]{8,})\.[\w.]+$|\/_(next\/(static|data)|app\/immutable|nuxt|astro)\//;
 
 export interface FileSearch<A> {
   /** The response of the build that has the file, or null. */
@@ -67,12 +70,15 @@ async function askBuilds<A extends Answer>(
   const byBuild = endpointsByBuild(release, own, Date.now());
   // A cache may have kept the response of another build.
   if (!(lacking.answer && isFromCache(lacking.answer))) byBuild.delete(release.builds.get(own)?.build ?? "");
+  // A version without a share may be unreleased. Only one of its own pages can have named a file with a hash.
+  const mayBeAsked = ([first]: readonly Target[]): boolean =>
+    !first || (health.withheldBy(first.cluster_id) ?? "stopped") === "stopped" || HASHED.test(visit.path);
   const isWithheld = ([first]: readonly Target[]): number =>
     Number(!first || health.withheldBy(first.cluster_id) !== null);
   const isEjected = (target: Target): number =>
     Number(health.endpoints.cautionOf(target, Date.now())?.state === "ejected");
   // A stopped version comes last, so that it serves only the files that no other has.
-  const builds = [...byBuild.values()].sort((a, b) => isWithheld(a) - isWithheld(b));
+  const builds = [...byBuild.values()].filter(mayBeAsked).sort((a, b) => isWithheld(a) - isWithheld(b));
 
   const send: Send<A> = (target, { signal }) =>
     transport.send(target, signal, { payload: NO_BODY, fence: undefined, needsProof: false });

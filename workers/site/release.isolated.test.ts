@@ -79,11 +79,28 @@ test.each([
 test.each([
   ["stopped", [arm("2.0.0", 0, { canary: "stopped" })]],
   ["replaced", [arm("1.0.0", 1, { canary: "promoted" }), arm("2.0.0", 0, { canary: "promoted" })]],
-  ["left out by a split", [arm("1.0.0", 1)]],
 ])("CANARY-12: a version that is %s still serves its files, and no page", async (_, arms) => {
   const { world, get } = release();
   world.region.splits = { web: arms };
   expect([await get("/app-b.js"), await get("/b/page")]).toEqual(["b after ab", "missing after a"]);
+});
+
+test.each([
+  ["has a share of 0", [arm("2.0.0", 0)]],
+  ["a split leaves out", [arm("1.0.0", 1)]],
+])("CANARY-12: a version that %s serves only files whose names cannot be guessed, and no page", async (_, arms) => {
+  const { world, get } = release();
+  world.region.splits = { web: arms };
+  const hashed = [
+    "/b/app-Bx3k9a-z.js",
+    "/b/app-BxQkraQz.js.map",
+    "/b/main.3f9c2ab1e07d.css",
+    "/_next/data/b/cart.json",
+  ];
+  for (const path of hashed) expect(await get(path), path).toBe("b after ab");
+  const guessable = ["/app-b.js", "/b/new-phone-18.png", "/b/launch-campaign.png", "/page-data/b/page-data.json"];
+  for (const path of [...guessable, "/b/invoices/12345678.png", "/b/page"])
+    expect(await get(path), path).toBe("missing after a");
 });
 
 test("CANARY-12: a stopped version does not serve a file that another version has too", async () => {
@@ -95,11 +112,11 @@ test("CANARY-12: a stopped version does not serve a file that another version ha
 test("CANARY-12: the tags of a split tell builds of one version apart", async () => {
   const { world, get } = release();
   world.put("b", { service: { version: "1.0.0", tags: ["green"] }, at: FAR });
-  expect(await get("/app-b.js")).toBe("missing after a");
+  expect(await get("/_app/immutable/app-b.js")).toBe("missing after a");
   world.region.splits = { web: [{ version: null, tags: ["green"], share: 0 }] };
   await world.update();
   await get("/");
-  expect(await get("/app-b.js")).toBe("b after ab");
+  expect(await get("/_app/immutable/app-b.js")).toBe("b after ab");
 });
 
 test("CANARY-12: a scanner's request reaches one cluster of at most three other versions", async () => {
