@@ -23,11 +23,33 @@ interface ListedSite {
   readonly maintenance_since?: unknown;
 }
 
+interface ListedCluster {
+  readonly cluster_id: string;
+  readonly hub_id: string;
+  readonly state: string;
+  readonly state_since_at: string;
+  readonly updated_at: string;
+  readonly age_ms: number;
+  readonly maintenance?: { readonly starts_at: string; readonly ends_at: string } | null | undefined;
+  readonly health_check?: unknown;
+  readonly failing_endpoints?: readonly unknown[] | undefined;
+  readonly services: readonly { readonly name: string; readonly healthy: boolean }[];
+  readonly vouched?: boolean;
+  readonly endpoints: readonly { readonly url: string }[];
+  readonly sick_endpoints?: readonly { readonly service: string; readonly url: string }[] | undefined;
+}
+
+interface Page {
+  readonly clusters: readonly ListedCluster[];
+  readonly next_cursor: string | null;
+  readonly replacements?: readonly Replacements[] | undefined;
+}
+
 export interface Reads {
   /** Reads `GET /api/clusters`. Returns undefined if that fails. */
   readonly page: (
     query: NamedService & { readonly replacing: string; readonly limit: string },
-  ) => Promise<{ readonly replacements?: readonly Replacements[] | undefined } | undefined>;
+  ) => Promise<Page | undefined>;
   /** The latest checks of a cluster, which only its own hub knows. Rejects if that hub does not answer. */
   readonly readiness: (hub: string, cluster: string) => Promise<UseView["readiness"]>;
 }
@@ -61,7 +83,7 @@ export async function lastCopy(reads: Reads, cluster: Offering, absence: Absence
   };
   const examine = async ({ name: service }: { readonly name: string }): Promise<Omit<LastCopy, "notes">> => {
     const name = { namespace, service };
-    const groups = (await reads.page({ ...name, replacing: cluster_id, limit: "1" }))?.replacements;
+    const groups = await readReplacements(reads.page, name, cluster_id);
     const results = await Promise.all(
       (groups ?? []).map(({ clusters }) =>
         Promise.all(clusters.map((other) => isReliable(other, clusters.length <= MOST_ASKED))),
@@ -82,6 +104,45 @@ export async function lastCopy(reads: Reads, cluster: Offering, absence: Absence
   const losses = found.flatMap((each) => each.losses);
   const notes = [...doubts].map(([id, doubt]) => `${id} does not count as healthy, because ${doubt}`);
   return { losses, unknown: found.flatMap((each) => each.unknown), notes: losses.length > 0 ? notes : [] };
+}
+
+/** Undefined if the reads do not show them. A hub of 0.6.0 lists none, and knows no filters, so its clusters are read. */
+export async function readReplacements(
+  read: Reads["page"],
+  name: NamedService,
+  replacing: string,
+): Promise<readonly Replacements[] | undefined> {
+  const first = await read({ ...name, replacing, limit: "1" });
+  if (!first || first.replacements) return first?.replacements;
+  const page = await read({ ...name, replacing, limit: "100" });
+  if (!page) return undefined;
+  const others = page.clusters.filter((each) => each.cluster_id !== replacing && isHealthyFor(each, name.service));
+  return others.length > 0 || page.next_cursor === null
+    ? [{ filter: "", clusters: others.map(substituteOf) }]
+    : undefined;
+}
+
+function isHealthyFor(
+  { state, services, endpoints, vouched, sick_endpoints }: ListedCluster,
+  service: string,
+): boolean {
+  if (vouched === false || (state !== "passing" && state !== "warning")) return false;
+  const isSick = ({ url }: { readonly url: string }): boolean =>
+    sick_endpoints?.some((one) => one.url === url && one.service === service) ?? false;
+  return services.some(({ name, healthy }) => name === service && healthy) && !endpoints.every(isSick);
+}
+
+function substituteOf(cluster: ListedCluster): Substitute {
+  const { cluster_id, hub_id, maintenance, health_check, failing_endpoints = [], state_since_at } = cluster;
+  const now = hubTimeOf(cluster);
+  const isAhead = maintenance && Date.parse(maintenance.ends_at) > now;
+  return {
+    cluster_id,
+    hub_id,
+    window: isAhead ? { starts_at: maintenance.starts_at, in_ms: Date.parse(maintenance.starts_at) - now } : null,
+    rests_on_check: Boolean(health_check) && failing_endpoints.length === 0,
+    state_age_ms: now - Date.parse(state_since_at),
+  };
 }
 
 /** The caller's own clock may be wrong. */

@@ -58,12 +58,14 @@ test("an invalid token is reported as such", async () => {
 test.each([
   ["its hub reports its checks", 200, true, true],
   ["its hub does not report its checks", 503, true, false],
-  ["the hub is too old to list replacements", 200, false, false],
+  ["it is on a page that was not read, at a hub that lists no replacements", 200, false, false],
 ])("the last other copy counts only if it is known to be healthy: %s", async (_, status, isListed, hasWritten) => {
   edge.says = ({ url }) => {
     if (url === "/api/simulate") return [200, { warnings: [] }];
     if (url.includes("/traffic/use")) return [status, { views: [] }];
-    const page = isListed ? { replacements: [{ filter: "", clusters: [OTHER] }] } : {};
+    const page = isListed
+      ? { replacements: [{ filter: "", clusters: [OTHER] }] }
+      : { clusters: [], next_cursor: "more" };
     return [200, url.startsWith("/api/clusters?") ? page : CLUSTER];
   };
   expect(await runGuarded(edge, "clusters", "remove", "web-1")).toMatchObject({ hasWritten });

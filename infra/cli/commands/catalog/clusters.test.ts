@@ -57,6 +57,25 @@ test("the guard of drain names the filter that would lose its last copy", async 
   });
 });
 
+test.each([
+  ["is healthy", {}, true],
+  ["is drained", { state: "draining" }, false],
+  ["is unverified", { vouched: false }, false],
+  ["fails its visitors", { sick_endpoints: [{ service: "web", url: "http://b" }] }, false],
+  ["has a window soon", { maintenance: { starts_at: "2027-05-01T13:05Z", ends_at: "2027-05-01T14:00Z" } }, false],
+  ["has had a window", { maintenance: { starts_at: "2027-05-01T12:05Z", ends_at: "2027-05-01T12:10Z" } }, true],
+])("at a hub that lists no replacements, the guard of drain judges another copy that %s", async (_, fields, passes) => {
+  const times = { state_since_at: "2027-05-01T12:00Z", updated_at: "2027-05-01T12:00Z", age_ms: 3_600_000 };
+  const own = { ...OWN, ...times, endpoints: [{ url: "http://b" }] };
+  const clusters = [own, { ...own, cluster_id: "b", hub_id: "eu", ...fields }];
+  edge.says = ({ url }) => {
+    if (url === "/api/simulate") return [200, { warnings: [] }];
+    return [200, url.startsWith("/api/clusters?") ? { clusters, next_cursor: null } : OWN];
+  };
+  const { hasWritten, messages } = await runGuarded(edge, "clusters", "drain", "a");
+  expect([hasWritten, messages.includes("web: no healthy cluster would be left")]).toEqual([passes, !passes]);
+});
+
 test("undrain ends the drain of a cluster whose instance has left", async () => {
   edge.says = ({ method }) => (method === "GET" ? [404, { code: "cluster_unknown", decisions_kept: true }] : [200, {}]);
   expect((await edge.run("clusters", "undrain", "a", "--wait")).out).toContain("a has no instance now");

@@ -23,12 +23,16 @@ export async function lastCopyLosses(
 /** Prints the notes of the result. */
 export async function lastCopy(target: Target, cluster: rule.Offering, absence?: rule.Absence): Promise<rule.LastCopy> {
   const reads: rule.Reads = {
-    page: (query) => lookUp(target, ({ api }) => api.clusters.$get({ query })),
+    page: pageAt(target),
     readiness: (hub, id) => readinessOf(target, hub, id),
   };
   const found = await rule.lastCopy(reads, cluster, absence);
   for (const note of found.notes) progress(`note: ${note}`);
   return found;
+}
+
+function pageAt(target: Target): rule.Reads["page"] {
+  return (query) => lookUp(target, ({ api }) => api.clusters.$get({ query }));
 }
 
 /** The latest checks of a cluster, which only its own hub knows. Throws if they cannot be read. */
@@ -56,11 +60,14 @@ export async function unservedServices(target: Target): Promise<NamedService[]> 
   const doubtful = pages
     .flatMap((page) => page?.clusters ?? [])
     .flatMap(({ cluster_id, namespace, services }) =>
-      services.map(({ name }) => ({ namespace, service: name, replacing: cluster_id, limit: "1" })),
+      services.map(({ name }) => ({ name: { namespace, service: name }, cluster_id })),
     );
-  const distinct = [...new Map(doubtful.map((each) => [serviceName(each), each])).values()].slice(0, MOST_SERVICES);
-  const found = await Promise.all(distinct.map((query) => lookUp(target, ({ api }) => api.clusters.$get({ query }))));
-  return distinct.flatMap(({ namespace, service }, i) =>
-    found[i]?.replacements?.[0]?.clusters.length === 0 ? { namespace, service } : [],
+  const distinct = [...new Map(doubtful.map((each) => [serviceName(each.name), each])).values()].slice(
+    0,
+    MOST_SERVICES,
   );
+  const found = await Promise.all(
+    distinct.map(({ name, cluster_id }) => rule.readReplacements(pageAt(target), name, cluster_id)),
+  );
+  return distinct.flatMap(({ name }, i) => (found[i]?.[0]?.clusters.length === 0 ? name : []));
 }
