@@ -70,7 +70,15 @@ function updateOf(
   // The last message has named the clusters of other regions as the remedy.
   if (!wasCritical && becomesSeveral(report, earlier, ({ clusterId, region }) => clusterId && region))
     return { phase: harm > HARM.none ? "worsened" : "notice", round };
-  return causeOf(report).kind === "region" && causeOf(earlier).kind !== "region" ? { phase: "notice" } : null;
+  // The first message about errors may come before their copy is known.
+  const { kind, clusterId } = causeOf(earlier);
+  if (kind === "errors" && clusterId === null && !hasLostEndpoint(earlier) && hasLostEndpoint(report))
+    return { phase: "notice", round };
+  return causeOf(report).kind === "region" && kind !== "region" ? { phase: "notice" } : null;
+}
+
+function hasLostEndpoint({ faults }: IncidentReport): boolean {
+  return faults.some(({ kind }) => kind === "endpoint");
 }
 
 function harmOf(report: IncidentReport, faults: readonly Fault[]): number {

@@ -1695,6 +1695,22 @@ test("INC-3: a route that fails everywhere is one alert, which names no copy and
   expect(lab.list()[0]?.traffic.failed).toBeGreaterThan(100);
 });
 
+test("INC-6: an alert that names no copy is followed by one notice, when the first copy loses its visitors", () => {
+  const lab = new FleetLab();
+  lab.add("west", "web-next", ["web"]);
+  lab.serve(15, "west", { "web-west": 3 });
+  // Errors alone may be those of a tenant that fails wherever it goes.
+  lab.serve(2, "east", { "web-next": 10 });
+  lab.world.run(3_000);
+  expect(lab.texts).toEqual([expect.not.stringContaining("cluster")]);
+  lab.judge("web-west", true);
+  lab.world.run(3_000);
+  lab.judge("web-next", true);
+  lab.world.run(3_000);
+  expect(lab.types).toEqual(["incident.opened", "notice"]);
+  expect(lab.texts[1]).toMatch(/at clusters .*web-west/);
+});
+
 test("INC-3: slow responses and 404s open no incident", () => {
   const lab = new FetchLab();
   for (let second = 0; second < 30; second++) {
@@ -1801,6 +1817,17 @@ test("INC-22: neither a mistyped tag nor a retired filter opens an incident", ()
   lab.fetch(10, { "": "failed" }, { isSteered: true });
   lab.world.run(15_000);
   expect(lab.list()).toEqual([]);
+});
+
+test("INC-22: the alert about a late visit with a retired filter says how to end it, and then it stays ended", () => {
+  const lab = new TenantLab();
+  lab.remove("api-eu");
+  lab.arrive(EU, false);
+  lab.world.run(3_000);
+  expect(lab.texts).toEqual([expect.stringContaining("If the filter was retired on purpose, end this incident.")]);
+  lab.do("west", { kind: "incident-end", incidentId: lab.list()[0]?.id as string });
+  lab.wait(RECENT_MS);
+  expect(lab.types).toEqual(ONE_ALERT);
 });
 
 test("INC-22: a filter whose last resort serves is no outage, until it fails beside a copy that serves others", () => {

@@ -9,7 +9,7 @@ import type { Server } from "../serving/serving.ts";
 import type { VisitorGroup } from "../serving/visitors.ts";
 import { RECENT_MS } from "../traffic/recent-visits.ts";
 import { afterRegistration, afterReturn, RETURN_GRACE_MS } from "./grace.ts";
-import { type Fault, filtersIn, noneFor } from "./records.ts";
+import { type Fault, filtersIn, NONE_FITS, noneFor } from "./records.ts";
 import { type Found, NOWHERE, type Scene, seenBy } from "./scene.ts";
 
 /** Only the requests of this service can show whether its visitors are served since that time. */
@@ -146,7 +146,7 @@ function faultOf(outage: Outage, scene: Scene): Found {
     ...sick,
   ];
   const last = causes.length > 0 ? causes.reduce((a, b) => (b.since > a.since ? b : a)) : undefined;
-  const detail = last ? `${last.clusterId}: ${last.detail}` : "no registered cluster fits the filter";
+  const detail = last ? `${last.clusterId}: ${last.detail}` : NONE_FITS;
   const mayServe = doubtsOf(outage, scene).some(({ isLikelyDead }) => !isLikelyDead);
   const started = failing.map(({ record }) => afterRegistration(record, stateBeganAt));
   return {

@@ -13,6 +13,7 @@ import {
   MAX_SERVICES_NAMED,
   NO_FAILOVER,
   NO_RECORDS,
+  NONE_FITS,
   type TallyRow,
 } from "./records.ts";
 
@@ -122,8 +123,9 @@ export function impactOf(
   const names = (list: readonly AffectedService[]): string => listed(list.map(({ name }) => name));
   if (current("service").length > 0) {
     const hasVanished = faults.some((fault) => fault.hasVanished && !fault.end);
-    const remedy = hasVanished ? " If the service was retired on purpose, end this incident." : "";
     const details = faults.flatMap(({ end, seen }) => (end ? [] : seen.map(({ detail }) => detail)));
+    const retired = hasVanished ? "service" : details.includes(NONE_FITS) && "filter";
+    const remedy = retired ? ` If the ${retired} was retired on purpose, end this incident.` : "";
     const reasons = details.filter((detail) => detail.startsWith(NO_FAILOVER)).slice(0, MOST_NAMED);
     const outages = faults.filter(({ kind, end }) => kind === "service" && !end);
     const harmed = Array.from(
