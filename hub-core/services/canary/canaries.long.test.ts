@@ -9,6 +9,7 @@ import { EMPTY, HubWorld, type WorldHub } from "../../hub/hub-world.test-helper.
 import type { Canary } from "../canary/answers.ts";
 import { TrafficOutbox } from "../traffic/batches.ts";
 import { noFigures } from "../traffic/figures.ts";
+import type { Sample } from "../traffic/samples.ts";
 import { cohortOf } from "./marks.ts";
 import { CANARY_SLOTS } from "./records.ts";
 
@@ -597,6 +598,18 @@ test("CANARY-14: a key that fails only at the new version stops it, although oth
   expect(lab.visit(60, () => tenants)).toBe("10 stopped");
 });
 
+test("CANARY-14: a key that fails only at the new version stops it, also if the old one has served it just 3 times", () => {
+  const lab = started(["1"]);
+  const failing = { part: 5, key: ACME, failsAt: "2" };
+  const others = [
+    { part: 6, key: BOLT },
+    { part: 70, key: CORE },
+  ];
+  lab.visit(1, () => [{ ...failing, count: 3 }, ...others]);
+  lab.register("2");
+  expect(lab.visit(60, () => [failing, ...others])).toMatch(/ stopped$/);
+});
+
 test.each([
   ["has a sticky key", { key: ACME }],
   ["cannot reach the new version", { isSteered: true }],
@@ -607,6 +620,23 @@ test.each([
     { part, key: CORE, count: 4, failsAt: "2" },
   ]);
   expect(started().visit(60, () => [failing, ...others])).toMatch(/ stopped$/);
+});
+
+test("CANARY-10: no hub promotes a version that refuses a route to everybody, until it serves that route", () => {
+  const lab = started();
+  const sample = (cluster: string, visitor: number, more: Partial<Sample>): void =>
+    lab.world.act("east", ({ features }, { now }) => {
+      const request = { id: visitor, at: now, visitor, page: 1, kind: 1, isDocument: false, isRepeat: false, ms: 1 };
+      features.view.canaries.sampled([{ ...WEB, cluster, endpoint: 1, ...request, result: "served", ...more }], now);
+    });
+  for (const visitor of [1, 2, 3]) {
+    sample("web-1", visitor, {});
+    sample("web-2", 10 + visitor, { result: "refused", refusal: "move" });
+  }
+  expect(lab.visit(15, () => READS)).toBe("10");
+  expect(lab.status("east")?.waiting?.detail).toMatch(/^the new version refuses every request for a route/);
+  sample("web-2", 11, {});
+  expect(lab.visit(15, () => READS)).toBe("10 50 promoted");
 });
 
 test("CANARY-3: requests that could reach only one version promote nothing, and the status says so", () => {

@@ -17,6 +17,7 @@ import { announcementOf, type Canary, canaryOf } from "./answers.ts";
 import { Cohorts, type Marked, PATIENCE_MS } from "./cohorts.ts";
 import { addFindings, Comparison, NO_FINDINGS } from "./comparison.ts";
 import { CANARY_SLOTS, type CanaryRecord, canaryRecord, MAX_STEPS, type Run } from "./records.ts";
+import { RefusedRoutes } from "./refused-routes.ts";
 import { type CanaryAnswers, type CanaryRequest, runAfter, type ServiceName } from "./requests.ts";
 import { awaitsClusters } from "./restore.ts";
 import {
@@ -57,6 +58,7 @@ interface Entry {
   readonly copies: Map<HubId, CanaryRecord>;
   comparison: Comparison | null;
   visitors: VisitorComparison;
+  refusedRoutes: RefusedRoutes;
   cohorts: Cohorts;
   /** True if comparable requests have been reported since the last review. */
   hasCounted: boolean;
@@ -79,6 +81,10 @@ const DOUBTFUL: Wait = {
 const DOUBTED: Readonly<Record<"writes" | "keys", Wait>> = {
   writes: { reason: "traffic", detail: "the new version fails, refuses or delays most of its writes" },
   keys: { reason: "traffic", detail: "the new version fails, refuses or delays most requests of its sticky keys" },
+};
+const REFUSED_ROUTE: Wait = {
+  reason: "traffic",
+  detail: "the new version refuses every request for a route that the old one serves. Look for 4xx statuses in its log",
 };
 const NO_WRITE: Wait = { reason: "traffic", detail: "the new version has not served a write yet" };
 
@@ -166,7 +172,9 @@ export class Canaries {
       for (const sample of ofService) {
         const cluster = this.#o.catalog.cluster(sample.cluster);
         const side = cluster && !sample.isSteered && isCurrent(sample, now) ? sideOf(entry.run, cluster) : null;
-        if (side) entry.visitors.add(side, sample);
+        if (!side) continue;
+        entry.visitors.add(side, sample);
+        entry.refusedRoutes.add(side, sample);
       }
       entry.visitors.closePeriod();
       this.#nextAt = 0;
@@ -297,12 +305,13 @@ export class Canaries {
     return serversUnder(run, this.#o.catalog).some(({ canary, isEligible }) => canary && isEligible) ? side : null;
   }
 
-  /** Why this hub does not report the step as complete, although its time may be over (CANARY-13). */
+  /** Why this hub does not report the step as complete, although its time may be over (CANARY-10, CANARY-13). */
   #holdOf(entry: Entry, now: Millis): Wait | null {
     const { run, copies, cohorts } = entry;
     if (run.state !== "running") return null;
     const doubted = cohorts.doubted(now);
     if (doubted) return DOUBTED[doubted];
+    if (entry.refusedRoutes.hasAny(now)) return REFUSED_ROUTE;
     if (!promotesNext(run) || !cohorts.expectsWrites(now)) return null;
     if (copies.values().some((copy) => copy.report.hasServedWrite && isSameRun(copy.run, run))) return null;
     return mayAddStep(run) || !this.#isOverdue(entry, now) ? NO_WRITE : null;
@@ -345,6 +354,7 @@ export class Canaries {
     }
     if (!isSameStep(run, entry.run)) {
       entry.visitors = new VisitorComparison();
+      entry.refusedRoutes = new RefusedRoutes();
       entry.cohorts.beginStep();
     }
     entry.run = run;
@@ -393,6 +403,7 @@ export class Canaries {
       copies: new Map(),
       comparison: null,
       visitors: new VisitorComparison(),
+      refusedRoutes: new RefusedRoutes(),
       cohorts: new Cohorts(),
       hasCounted: false,
       hasCompared: false,

@@ -159,7 +159,7 @@ export class Cohorts {
     const excused = all.filter(({ cohort, old, fresh }) => {
       const others = sumOf(peersOf(cohort, all).map((each) => each.old));
       const standsOut = others.requests >= LEAST_PAST && FAULTS.some((fault) => isWorse(old, others, fault));
-      return hasKey(cohort) && standsOut && !FAULTS.some((fault) => isProvenWorse(fresh, old, fault, 1));
+      return hasKey(cohort) && standsOut && !hasDeclined(fresh, old);
     });
     return new Set(excused.map(({ cohort }) => cohort));
   }
@@ -168,7 +168,7 @@ export class Cohorts {
   #keysThatFailAlone(): Set<number> {
     const all = this.#tallies();
     const alone = all.filter(({ cohort, old, fresh }) => {
-      if (!hasKey(cohort) || old.requests >= LEAST_PAST) return false;
+      if (!hasKey(cohort) || old.requests >= LEAST_PAST || hasDeclined(fresh, old)) return false;
       const peers = peersOf(cohort, all).filter((each) => each.fresh.requests > 0);
       const isAlone = (fault: Fault): boolean => peers.every((each) => isWorse(fresh, each.fresh, fault));
       return peers.length > 0 && FAULTS.some(isAlone);
@@ -213,6 +213,11 @@ function isWorse(a: Tally, b: Tally, fault: Fault): boolean {
 function isProvenWorse(a: Tally, b: Tally, fault: Fault, tests: number): boolean {
   const badOf = (tally: Tally): Sample => ({ requests: tally.requests, bad: Math.min(tally.requests, tally[fault]) });
   return isWorse(a, b, fault) && isConclusive(evidenceOf(badOf(b), badOf(a)), tests);
+}
+
+/** Whether a key does clearly worse at the new version than it did at the old one. */
+function hasDeclined(fresh: Tally, old: Tally): boolean {
+  return FAULTS.some((fault) => isProvenWorse(fresh, old, fault, 1));
 }
 
 function shareOf(tally: Tally, fault: Fault): number {
