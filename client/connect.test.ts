@@ -156,11 +156,11 @@ test("an unresponsive edge times out, and the caller's signal aborts at once", a
   await expect(mpreg.fetch("shop", "/", { signal: AbortSignal.abort(new Error("mine")) })).rejects.toThrow("mine");
 });
 
-test("proxied requests and uploads get longer timeouts", async () => {
+test("a proxied request waits until its edge is silent too, and a streamed upload without a limit", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const sent: { readonly init: RequestInit; readonly givenUp: () => boolean }[] = [];
-  vi.stubGlobal("fetch", (_: string, init: RequestInit) => {
-    sent.push({ init, givenUp: () => init.signal?.aborted === true });
+  vi.stubGlobal("fetch", (url: string, init: RequestInit) => {
+    if (!url.includes("/health")) sent.push({ init, givenUp: () => init.signal?.aborted === true });
     return new Promise((_, reject) => init.signal?.addEventListener("abort", () => reject(init.signal?.reason)));
   });
   const mpreg = connect({ edges: ["http://edge.example"], attempts: 1 });
@@ -173,8 +173,8 @@ test("proxied requests and uploads get longer timeouts", async () => {
   };
   expect(await after(14_000)).toEqual([false, false, false, false]);
   expect(await after(17_000)).toEqual([true, false, false, false]);
-  expect(await after(100_000)).toEqual([true, true, false, false]);
-  expect(await after(10_000)).toEqual([true, true, true, false]);
+  expect(await after(110_000)).toEqual([true, false, false, false]);
+  expect(await after(20_000)).toEqual([true, true, true, false]);
   expect(await after(3_600_000)).toEqual([true, true, true, false]);
 });
 
