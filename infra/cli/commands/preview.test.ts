@@ -5,7 +5,7 @@ const edge = testEdge();
 
 const CLUSTER = { cluster_id: "web-1", state: "passing", services: [{ name: "web" }] };
 const OTHERS = {
-  clusters: [{ cluster_id: "web-2", services: [{ name: "web", healthy: true }], endpoints: [{ url: "http://b" }] }],
+  replacements: [{ filter: "", clusters: [{ cluster_id: "web-2" }] }],
 };
 const latency = { mean: null, p95: null };
 const UNSAFE = {
