@@ -264,7 +264,7 @@ export class VisitChoice implements Choice {
     const trial = isWanted && this.#trialAmong(passed, left);
     const lead = trial || (passed[0] && this.#cautionOf(passed[0])?.spreads && this.#spread(all.slice(1)));
     if (lead) return ledBy(lead, open);
-    return open.length > 0 || this.#hasAnswer ? open : this.#amongEjected(found, than);
+    return all.some(isFine) || this.#hasAnswer ? open : this.#amongDoubted(open[0] ? open : found, than);
   }
 
   /** The best endpoints that are not doubted, however many doubted ones the router prefers. These may be last resorts. */
@@ -281,11 +281,15 @@ export class VisitChoice implements Choice {
       .filter((each) => endpoints.servesAsLastResort(each) || (mayRisk && !this.#cautionOf(each)));
   }
 
-  /** A visit's filter may allow only members of an ejected domain. Some were never tried, so its visitors spread over all. */
-  #amongEjected(found: Target[], than: readonly ClusterId[]): Target[] {
+  /**
+   * A visit's filter may allow only members of a doubted domain. Some were never tried, so its visitors spread over all.
+   * Each read draws again, because a few visitors could otherwise all stay at failing members.
+   */
+  #amongDoubted(found: Target[], than: readonly ClusterId[]): Target[] {
     const caution = found[0] && this.#cautionOf(found[0]);
-    if (!caution || !isDomain(caution)) return found;
-    const drawOf = ({ url }: Target): number => hash32(`${this.#visitor} ${url}`);
+    if (!caution || !isDomain(caution) || !isDoubted(caution)) return found;
+    const salt = this.#isRepeatable ? Math.random() : this.#visitor;
+    const drawOf = ({ url }: Target): number => hash32(`${salt} ${url}`);
     return ledBy(
       this.#everyRanked(than).reduce((a, b) => (drawOf(b) < drawOf(a) ? b : a), found[0] as Target),
       found,

@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { hash32 } from "../../hub-core/base/random.ts";
 import { clusterRecord } from "../../hub-core/catalog/registry/records/records.test-helper.ts";
+import { areasOf, EVERY_ENDPOINT } from "../../hub-core/services/traffic/failure-domains.ts";
 import type { Caution } from "../../hub-core/services/traffic/findings.ts";
 import { HeaderCopy } from "../http/request-head.ts";
 import type { Target } from "../proxy/candidates.ts";
@@ -176,6 +177,18 @@ const sentWith = async (rules: Rules, headers: Record<string, string>, visit: Pa
   (await carry(rules, { headers, visit })).sent;
 const answerTo = async (rules: Rules, answer: Reply, scene: Scene = {}): Promise<Headers | undefined> =>
   (await carry(rules, { atA: () => answer, ...scene })).answer?.headers;
+
+test.each(["suspect", "ejected"] as const)(
+  "PASSIVE-15: the reads of one visitor reach every member of a %s domain that has no peer",
+  async (state) => {
+    const cluster = areasOf(clusterRecord({}).coordinates).city;
+    const domain = { namespace: "default", service: "web", cluster, endpoint: EVERY_ENDPOINT };
+    const cautions = [{ ...domain, state, changedAt: Date.now(), kinds: [], share: 0, trials: 0 }];
+    const tried = new Set<string>();
+    for (let read = 0; read < 40; read++) tried.add((await carry(FETCH_RULES, { cautions })).tried);
+    expect(tried).toEqual(new Set(["a", "b"]));
+  },
+);
 
 /** The observable effect of one rule, and its value for a site, for `mpreg.fetch` and for plain `/proxy`. */
 type Row = readonly [observe: (rules: Rules) => Promise<unknown>, site: unknown, fetch: unknown, proxy: unknown];
