@@ -67,7 +67,7 @@ export class History {
 
   /** Its latest visitors, with the newest last. */
   visitors: number[] = [];
-  /** The latest requests that it has got after another endpoint. */
+  /** The latest requests that it has got after another endpoint, at most one of each client. */
   repeats: Judged[] = [];
 
   /** Combines the histories of a domain's members. Nothing that it learns changes them. */
@@ -171,7 +171,8 @@ export class History {
     };
     this.#keep(judged);
     if (this.hasBad) this.#excuseOvertaken();
-    if (sample.isRepeat && result !== "waiting") this.repeats = [...this.repeats, judged].slice(-MAX_REPEATS);
+    if (sample.isRepeat && result !== "waiting")
+      this.repeats = [...this.repeats.filter(({ client }) => client !== judged.client), judged].slice(-MAX_REPEATS);
   }
 
   /**

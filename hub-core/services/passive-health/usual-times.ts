@@ -2,9 +2,9 @@
 
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import type { UsualTimes } from "../traffic/findings.ts";
-import { firstNameOf } from "../traffic/kinds.ts";
+import { firstNameOf, isFile } from "../traffic/kinds.ts";
 import { LATE_MS } from "../traffic/samples.ts";
-import { MAX_REPEATS, WINDOW_MS } from "./history.ts";
+import { type Judged, MAX_REPEATS, WINDOW_MS } from "./history.ts";
 import { byNamespace, serviceOf, type WatchedEndpoint } from "./watched.ts";
 
 /** A proxy that knows nothing about a service expects its responses within twice this time. */
@@ -62,13 +62,28 @@ function lastResortsOf(endpoints: readonly WatchedEndpoint[], now: Millis): Clus
 
 /** Finds out whether requests mostly fail again when they are repeated at another endpoint (PASSIVE-17). */
 function futileOf(endpoints: readonly WatchedEndpoint[], now: Millis): UsualTimes["futile"] {
-  const latest = endpoints
+  const repeats = endpoints
     .flatMap(({ history }) => history.repeats.filter(({ at }) => Math.abs(now - at) < WINDOW_MS))
-    .sort((a, b) => a.at - b.at)
-    .slice(-MAX_REPEATS);
+    .sort((a, b) => a.at - b.at);
+  const futile = futileAmong(repeats);
+  if (futile === undefined) return undefined;
+  // A service that has recovered makes no retries, so their old failures would deny those of its next fault.
+  const requests = endpoints
+    .flatMap(({ history }) => history.recent(now))
+    .filter(({ kind }) => (futile === "all" ? !isFile(kind) : firstNameOf(kind) === futile))
+    .sort((a, b) => a.at - b.at);
+  const recovery = requests.findLast(
+    (_, at) => at + 1 >= MAX_REPEATS && requests.slice(at + 1 - MAX_REPEATS, at + 1).every(({ isBad }) => !isBad),
+  );
+  return recovery ? futileAmong(repeats.filter(({ at }) => at > recovery.at)) : futile;
+}
+
+/** Only the latest retry of each client counts. */
+function futileAmong(repeats: readonly Judged[]): UsualTimes["futile"] {
+  const newestFirst = Map.groupBy(repeats.toReversed(), ({ client }) => client).values();
+  const latest = Array.from(newestFirst.take(MAX_REPEATS), ([first]) => first as Judged);
   const failed = latest.filter(({ result }) => result === "failed");
-  if (new Set(failed.map(({ client }) => client)).size < LEAST_CLIENTS || 2 * failed.length <= latest.length)
-    return undefined;
+  if (failed.length < LEAST_CLIENTS || 2 * failed.length <= latest.length) return undefined;
   const [route, other] = new Set(failed.map(({ kind }) => firstNameOf(kind)));
   return other === undefined ? route : "all";
 }
