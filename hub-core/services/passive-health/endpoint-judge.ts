@@ -1,7 +1,7 @@
 /** Decides whether an endpoint or a failure domain is suspect, failing or ejected, and when it has recovered. */
 
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { isDomain, keyOfEndpoint } from "../traffic/failure-domains.ts";
+import { contains, isDomain, keyOfEndpoint } from "../traffic/failure-domains.ts";
 import type { Caution } from "../traffic/findings.ts";
 import { type EndpointName, isWrite } from "../traffic/samples.ts";
 import { type Diagnosis, detailOf, diagnose, diagnoseWrites } from "./diagnosis.ts";
@@ -66,9 +66,10 @@ export class EndpointJudge {
       members.reduce((earliest, { inUseSince }) => Math.min(earliest, inUseSince ?? 0), now),
       now,
     );
-    const before = this.#verdicts.of(keyOfEndpoint(name));
-    if (before && isSick(before))
-      for (const member of this.domains.spareRepaired(watched, before, now)) this.end(member, now);
+    watched.ofCanary = services.flatMap(({ ofCanary }) => ofCanary.filter((each) => contains(name, each)));
+    // Spared members would be judged one by one, so the next failure forms the domain again with all of them.
+    if (this.domains.hasSpread(name, now)) return this.end(name, now);
+    for (const member of this.domains.spareRepaired(watched, now)) this.end(member, now);
     this.judgeEndpoint(watched, services, now);
     const verdict = this.#verdicts.of(keyOfEndpoint(name));
     if (verdict && isSick(verdict)) this.domains.publishSpared(watched, verdict, now);
@@ -100,11 +101,13 @@ export class EndpointJudge {
   /** No visitor tries a standby, so it could never show its recovery (PASSIVE-6). */
   isUntried(verdict: PassiveVerdict, services: Services, now: Millis): boolean {
     const since = Math.max(verdict.changedAt, this.#watchlist.all.get(keyOfEndpoint(verdict))?.sampledAt ?? 0);
+    if (now - since > REMEMBER_MS) return true;
+    if (verdict.state !== "failing" || now - since <= IDLE_MS) return false;
     const served = this.peersOf(verdict, services)
       .map(({ key }) => (this.#verdicts.isSick(key) ? undefined : this.#watchlist.all.get(key)))
       .flatMap((peer) => (peer?.doubtedSince === null ? peer.history.recent(now) : []))
       .filter(({ at, isBad }) => at > since && !isBad);
-    return now - since > (verdict.state === "failing" && served.length >= RECOVERY.served ? IDLE_MS : REMEMBER_MS);
+    return served.length >= RECOVERY.served;
   }
 
   end(subject: EndpointName, now: Millis): void {

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { hash32, Random } from "../../base/random.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../catalog/routing/testing/memory-catalog.ts";
 import { areasOf, contains, hashOfEndpoint } from "../traffic/failure-domains.ts";
+import { ejectionsIn } from "../traffic/findings.ts";
 import { firstNameOf, kindOfRequest } from "../traffic/kinds.ts";
 import type { Sample } from "../traffic/samples.ts";
 import { Judge } from "./judge.test-helper.ts";
@@ -199,6 +200,77 @@ describe("PASSIVE-15: shared faults", () => {
     expect(["eu0", "eu1", "eu2", "eu3"].map(covers)).toEqual([true, true, true, false]);
   });
 
+  test("members that were spared are suspected together when they fail too", () => {
+    const { visit, findings, ejected } = federation([{ id: "eu", endpoints: 24 }, ...TWO.slice(1)]);
+    const requests = SHOP.slice(0, 4);
+    visit(40, /eu/, requests, quick);
+    visit(40, /eu|us/, requests, failsInEurope);
+    visit(400, /eu/, requests, (_, { url }) => (/-[0-7]\./.test(url) ? "failed" : 50));
+    expect(ejected()).toHaveLength(8);
+    for (let client = 0; client < 20; client++) visit(1, /eu/, requests, failsInEurope, { visitor: 99 });
+    expect(ejected()).toHaveLength(8);
+    visit(14, /eu/, requests, failsInEurope);
+    expect(findings().cautions).toContainEqual(expect.objectContaining({ endpoint: 0, trials: 0, spared: [] }));
+  });
+
+  test("10 services that all fail at 20 copies on a continent are ejected together", () => {
+    const { visit, ejected } = federation([...near(20, 2), ...TWO.slice(1)], { services: names(10) });
+    const requests = SHOP.slice(0, 4);
+    visit(40, /eu/, requests, quick);
+    visit(30, /eu/, requests, failsInEurope);
+    for (let round = 0; round < 12; round++) for (const where of [/us/, /eu/]) visit(1, where, requests, failsInEurope);
+    expect(ejected()).toHaveLength(200);
+  });
+
+  test("a service that serves keeps its visitors while all others fail on a continent", () => {
+    const { visit, ejected } = federation([...near(10, 2), ...TWO.slice(1)], { services: names(10) });
+    const requests = SHOP.slice(0, 4);
+    const outcome: Outcome = (request, place) => (/s[0-2]/.test(place.service) ? 50 : failsInEurope(request, place));
+    visit(400, /eu/, requests, quick);
+    visit(400, /eu[0-2]|us/, requests, outcome);
+    expect(new Set(ejected().map(({ service }) => service))).toEqual(new Set(names(10).slice(3)));
+  });
+
+  test("a member that two domains spare is published once", () => {
+    const services = names(8);
+    const { judge, visit } = federation([...near(3, 2), ...TWO.slice(1)], { services });
+    const failsAt =
+      (where: RegExp, which: RegExp): Outcome =>
+      (_, { cluster, service }) =>
+        where.test(cluster) && which.test(service) ? "failed" : 50;
+    visit(60, /eu/, SHOP, quick);
+    visit(200, /eu0|us/, SHOP, failsAt(/eu0/, /s[1-7]/));
+    visit(300, /eu|us/, SHOP, failsAt(/eu/, /s[1-7]/));
+    const before = judge.published.length;
+    visit(40, /eu|us/, SHOP, failsAt(/eu/, /s[1-7]/));
+    expect(judge.published.length - before).toBeLessThan(3);
+  });
+
+  test("a running canary keeps its visitors beside copies that fail", () => {
+    const [offered] = clusterView("", { service: { name: "web", version: "2.0.0" } }).record.services;
+    const canary = { id: "new", at: { latitude: 45, longitude: 0 }, record: { services: [offered] } };
+    const { judge, visit, findings } = federation([...near(3, 0), canary, ...TWO.slice(1)]);
+    judge.splits.web = [
+      { version: "2.0.0", tags: [], share: 0.1, canary: "running" },
+      { version: null, tags: [], share: 0.9 },
+    ];
+    visit(40, /eu/, SHOP, quick);
+    visit(80, /eu|us/, SHOP, failsInEurope);
+    const name = { namespace: "default", service: "web", cluster: "new", endpoint: hash32("https://new-0.example") };
+    expect(findings().cautions?.find(({ endpoint }) => endpoint === 0)?.spared).toEqual([hashOfEndpoint(name)]);
+  });
+
+  test("an edge stores its copy again when a member is spared", () => {
+    const { visit, findings } = federation([{ id: "eu", endpoints: 8 }, ...TWO.slice(1)]);
+    visit(40, /eu/, SHOP, quick);
+    visit(80, /eu|us/, SHOP, failsInEurope);
+    const before = ejectionsIn(findings());
+    const covered = findings().cautions?.find(({ endpoint }) => endpoint === 0);
+    expect(covered).toMatchObject({ state: "ejected", spared: [] });
+    const cautions = findings().cautions?.map((each) => (each.endpoint === 0 ? { ...each, spared: [1] } : each));
+    expect(ejectionsIn({ cautions })).not.toBe(before);
+  });
+
   test("one bad endpoint among many is ejected alone", () => {
     const { visit, ejected } = federation([{ id: "eu", endpoints: 8 }], { services: names(4) });
     visit(600, /eu/, SHOP, (_, { url }) => (url.includes("-3.") ? "failed" : 50));
@@ -252,4 +324,21 @@ test("PASSIVE-17: retries are futile for the route or the service whose retries 
   expect(futile()).toBe("all");
   visit(8, /us/, SHOP, quick, { isRepeat: true });
   expect(futile()).toBeUndefined();
+});
+
+test("PASSIVE-17: retries resume once the service serves again, although none has succeeded", () => {
+  const { visit, findings } = federation(TWO);
+  visit(8, /us/, SHOP, () => "failed", { isRepeat: true });
+  expect(findings().usual_times?.[0]?.futile).toBe("all");
+  visit(12, /eu/, SHOP, quick);
+  visit(4, /eu/, SHOP, () => "failed");
+  expect(findings().usual_times?.[0]?.futile).toBeUndefined();
+});
+
+test("PASSIVE-17: the retries of one client count once", () => {
+  const { visit, findings } = federation(TWO);
+  for (const visitor of [1, 2, 3]) visit(1, /us/, SHOP, quick, { isRepeat: true, visitor });
+  visit(1, /us/, SHOP, () => "failed", { isRepeat: true, visitor: 4 });
+  visit(6, /us/, SHOP, () => "failed", { isRepeat: true, visitor: 99 });
+  expect(findings().usual_times?.[0]?.futile).toBeUndefined();
 });

@@ -4,21 +4,22 @@ import type { Millis } from "../../base/types.ts";
 import {
   concerns,
   contains,
+  type Domain,
   domainsOf,
   isDomain,
   keyOfEndpoint,
   type LocatedEndpoint,
-  type Spread,
 } from "../traffic/failure-domains.ts";
 import type { Caution } from "../traffic/findings.ts";
 import { isFile } from "../traffic/kinds.ts";
 import type { EndpointName } from "../traffic/samples.ts";
+import { diagnose } from "./diagnosis.ts";
 import { History } from "./history.ts";
 import type { PassiveVerdict } from "./records.ts";
 import { IDLE_MS } from "./sick-endpoint.ts";
 import { medianOf } from "./usual-times.ts";
-import type { Verdicts } from "./verdicts.ts";
-import { RECOVERY, tellingFor, type Watched, type WatchedEndpoint } from "./watched.ts";
+import { isExceptionTo, type Verdicts } from "./verdicts.ts";
+import { nameOf, RECOVERY, tellingFor, type Watched, type WatchedEndpoint } from "./watched.ts";
 import type { Watchlist } from "./watchlist.ts";
 
 /** A member that has never failed needs only this many successes. */
@@ -43,20 +44,20 @@ export class SharedFaults {
     return this.#verdicts.isSick(key) || (this.#watchlist.all.get(key)?.doubtedSince ?? null) !== null;
   }
 
-  /** The members that do not share a domain's fault. Other hubs know them by a verdict `well` with the domain's `since`. */
-  sparedBy(domain: EndpointName): EndpointName[] {
+  /**
+   * The members that do not share a domain's fault. Other hubs know them by a verdict of their own. Those count only for a
+   * sick or a returning domain, because a new suspicion has nothing to do with the verdict that has ended.
+   */
+  sparedBy(domain: EndpointName & Partial<Pick<Caution, "state">>): EndpointName[] {
     const key = keyOfEndpoint(domain);
-    // A new suspicion has nothing to do with the verdict that has ended.
-    const since = this.#verdicts.isSick(key) || !this.isInDoubt(domain) ? this.#verdicts.of(key)?.since : undefined;
-    const published = this.#verdicts.all.filter(
-      (each) => each.state === "well" && each.since === since && !isDomain(each),
-    );
+    const verdict = this.#verdicts.isSick(key) || domain.state === "returning" ? this.#verdicts.of(key) : undefined;
+    const published = verdict ? this.#verdicts.all.filter((each) => isExceptionTo(verdict, each)) : [];
     return [...(this.#watchlist.all.get(key)?.spared ?? []), ...published];
   }
 
   /** The watched members that share a domain's fault. */
   membersOf(domain: EndpointName): WatchedEndpoint[] {
-    const spared = new Set(this.sparedBy(domain).map(keyOfEndpoint));
+    const spared = new Set(this.sparedBy(nameOf(domain)).map(keyOfEndpoint));
     return this.#watchlist.endpoints.filter(({ located }) => contains(domain, located) && !spared.has(located.key));
   }
 
@@ -83,22 +84,42 @@ export class SharedFaults {
         history.hasBad && history.recent(now).some(({ isBad, at, ms }) => isBad && now - at - ms < IDLE_MS),
     );
     const endpoints = failed.length > 0 ? this.#watchlist.endpoints : [];
-    for (const { name, spread } of failed.flatMap(({ located }) => domainsOf(located))) {
+    for (const domain of failed.flatMap(({ located }) => domainsOf(located))) {
+      const { name } = domain;
       if (seen.has(keyOfEndpoint(name))) continue;
       seen.set(keyOfEndpoint(name), name);
       const domainOf = this.lookup();
       const members = endpoints.filter(({ located }) => contains(name, located));
       const isCovered = members.every(({ located }) => isWider(domainOf(located), name, located));
-      const spared = isCovered ? null : sparedOf(members, spread, now);
+      const spared = isCovered ? null : sparedOf(members, domain, now);
       if (!spared) continue;
       this.#watchlist.watch(name).spared = spared.map((each) => each.name);
       yield this.#merged(name, now);
     }
   }
 
-  /** Spares the members of a sick domain that serve again, and returns them. */
-  spareRepaired(domain: Watched, verdict: PassiveVerdict, now: Millis): EndpointName[] {
-    const repaired = repairedOf(this.membersOf(domain.name), verdict, now);
+  /** Whether the members that a doubted domain spares now fail together too. */
+  hasSpread(domain: EndpointName, now: Millis): boolean {
+    if (!this.isInDoubt(domain)) return false;
+    const spared = new Set(this.sparedBy(domain).map(keyOfEndpoint));
+    const members = this.#watchlist.endpoints.filter(
+      ({ located }) => spared.has(located.key) && contains(domain, located) && !this.#verdicts.isSick(located.key),
+    );
+    const failed = members.find(({ history }) => history.hasBad);
+    const own = failed && domainsOf(failed.located).find(({ name }) => keyOfEndpoint(name) === keyOfEndpoint(domain));
+    if (!own || !sparedOf(members, own, now)) return false;
+    const histories = members.map(({ history }) => history);
+    return diagnose(History.merged(histories, now), [], now) !== null;
+  }
+
+  /** Spares the members of a suspect or sick domain that serve, and returns them. */
+  spareRepaired(domain: Watched, now: Millis): EndpointName[] {
+    const key = keyOfEndpoint(domain.name);
+    const suspicion = this.#suspects.get(key);
+    const doubt = this.#verdicts.isSick(key)
+      ? this.#verdicts.of(key)
+      : suspicion && { ...suspicion, since: domain.doubtedSince ?? now };
+    const repaired = doubt ? repairedOf(this.membersOf(domain.name), doubt, now) : [];
     domain.spared = [...(domain.spared ?? []), ...repaired];
     return repaired;
   }
@@ -108,7 +129,7 @@ export class SharedFaults {
     for (const member of spared) {
       const key = keyOfEndpoint(member);
       const own = this.#verdicts.of(key);
-      if (!this.#verdicts.isSick(key) && (own?.since !== verdict.since || own.state !== "well"))
+      if (!this.#verdicts.isSick(key) && !(own && isExceptionTo(verdict, own)))
         this.#verdicts.decide({ ...verdict, ...member, state: "well", ejections: 0 }, now);
     }
   }
@@ -138,7 +159,11 @@ function isWider(first: EndpointName | undefined, second: EndpointName, member: 
  * Returns the members that have served while most others failed, or null if the members share no fault. Members without
  * samples are taken to share it, because finding out would cost a visitor for each of them.
  */
-function sparedOf(members: readonly WatchedEndpoint[], spread: Spread, now: Millis): WatchedEndpoint[] | null {
+function sparedOf(
+  members: readonly WatchedEndpoint[],
+  { spread, isTotal }: Domain,
+  now: Millis,
+): WatchedEndpoint[] | null {
   const sparedBy = (historyOf: (member: WatchedEndpoint) => History): WatchedEndpoint[] | null => {
     const latest = members.flatMap((member) => {
       const recent = historyOf(member).recent(now);
@@ -146,9 +171,11 @@ function sparedOf(members: readonly WatchedEndpoint[], spread: Spread, now: Mill
       return last ? { member, last, failedAt: recent.findLast(({ isBad }) => isBad)?.at ?? -Infinity } : [];
     });
     const failing = latest.filter(({ last }) => last.isBad);
-    const parts = Object.entries(spread) as [keyof Spread, number][];
+    const parts = Object.entries(spread) as [keyof LocatedEndpoint, number][];
     if (parts.some(([part, least]) => new Set(failing.map(({ member }) => member.located[part])).size < least))
       return null;
+    const services = new Set(failing.map(({ member }) => member.name.service));
+    if (isTotal && latest.some(({ member }) => !services.has(member.name.service))) return null;
     const since = medianOf(failing.map(({ last }) => last.at));
     const serving = latest.filter(({ last }) => !last.isBad && last.at >= since);
     if (2 * serving.length > failing.length) return null;
@@ -158,19 +185,23 @@ function sparedOf(members: readonly WatchedEndpoint[], spread: Spread, now: Mill
 }
 
 /**
- * Returns the members of a sick domain that serve again although others do not. An ejected domain may get all its trials at
+ * Returns the members of a doubted domain that serve although others do not. An ejected domain may get all its trials at
  * one member, so it returns as a whole unless others have failed meanwhile.
  */
-function repairedOf(members: readonly WatchedEndpoint[], verdict: PassiveVerdict, now: Millis): EndpointName[] {
+function repairedOf(
+  members: readonly WatchedEndpoint[],
+  doubt: Pick<Caution, "state" | "kinds" | "changedAt"> & Pick<PassiveVerdict, "since">,
+  now: Millis,
+): EndpointName[] {
   const telling = members.map((member) =>
-    tellingFor(verdict, member, now).filter(({ kind, isBad }) => isBad || !isFile(kind)),
+    tellingFor(doubt, member, now).filter(({ kind, isBad }) => isBad || !isFile(kind)),
   );
   const failedAt = telling.flat().reduce((latest, { at, isBad }) => (isBad ? Math.max(latest, at) : latest), 0);
   return members.flatMap(({ name }, at) => {
     const own = telling[at] ?? [];
     const needed = own.some(({ isBad }) => isBad) ? RECOVERY.served : LEAST_SERVED;
     const latest = own.slice(-needed);
-    const isServing = latest.length === needed && latest.every((each) => !each.isBad && each.at > verdict.since);
-    return isServing && (verdict.state === "failing" || latest.some((each) => each.at < failedAt)) ? name : [];
+    const isServing = latest.length === needed && latest.every((each) => !each.isBad && each.at > doubt.since);
+    return isServing && (doubt.state === "failing" || latest.some((each) => each.at < failedAt)) ? name : [];
   });
 }

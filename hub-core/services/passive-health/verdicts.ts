@@ -2,7 +2,7 @@
 
 import type { Drops } from "../../base/telemetry/drops.ts";
 import type { HubId, Millis } from "../../base/types.ts";
-import { isDomain, keyOfEndpoint } from "../traffic/failure-domains.ts";
+import { concerns, isDomain, keyOfEndpoint } from "../traffic/failure-domains.ts";
 import { MAX_VERDICTS, type PassiveVerdict } from "./records.ts";
 import { byNamespace } from "./watched.ts";
 
@@ -102,7 +102,7 @@ export class Verdicts {
       ) ||
       this.#latest
         .values()
-        .some(({ verdict: other }) => isDomain(other) && isSick(other) && other.since === verdict.since)
+        .some(({ verdict: other }) => isDomain(other) && isSick(other) && isExceptionTo(other, verdict))
     );
   }
 
@@ -120,6 +120,13 @@ export class Verdicts {
       .sort((a, b) => Number(isSick(b)) - Number(isSick(a)) || b.changedAt - a.changedAt)
       .slice(0, MAX_VERDICTS);
   }
+}
+
+/** Whether an endpoint has been found well since a domain's fault began. One such verdict serves all its domains. */
+export function isExceptionTo(domain: PassiveVerdict, verdict: PassiveVerdict): boolean {
+  return (
+    verdict.state === "well" && verdict.changedAt >= domain.since && !isDomain(verdict) && concerns(domain, verdict)
+  );
 }
 
 export function isSick({ state }: Pick<PassiveVerdict, "state">): boolean {

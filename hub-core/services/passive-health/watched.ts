@@ -24,6 +24,8 @@ export interface Watched {
   readonly located?: JudgedEndpoint;
   /** Set for a domain. These members have served while the others failed. */
   spared?: readonly EndpointName[];
+  /** Set for a domain. These members belong to a running canary, so no sample could ever spare them. */
+  ofCanary?: readonly EndpointName[];
 }
 
 export type WatchedEndpoint = Watched & Required<Pick<Watched, "located">>;

@@ -26,15 +26,25 @@ export function areasOf({ latitude, longitude }: Coordinates): Pick<LocatedEndpo
   };
 }
 
-/** The least number of different values that the failing members of a domain must have in each part of their names. */
-export type Spread = Partial<Record<keyof LocatedEndpoint, number>>;
+export interface Domain {
+  readonly name: EndpointName;
+  /** The least number of different values that its failing members must have in each part of their names. */
+  readonly spread: Partial<Record<keyof LocatedEndpoint, number>>;
+  /** It is formed only if each service with recent samples fails, because it would move whole applications. */
+  readonly isTotal?: boolean;
+}
 
 /** The widest comes first. Two members are judged one by one soon enough. */
-export function domainsOf(member: LocatedEndpoint): { name: EndpointName; spread: Spread }[] {
+export function domainsOf(member: LocatedEndpoint): Domain[] {
   const { namespace, service, cluster, endpoint } = member;
   const all = { namespace, service, cluster, endpoint: EVERY_ENDPOINT };
   return [
-    // A sites file gives each service clusters of its own. Those in one city need not share a server, so more must fail.
+    // A sites file gives each service clusters of its own. They need not share a server, so more must fail.
+    {
+      name: { ...all, service: EVERY_SERVICE, cluster: member.continent },
+      spread: { service: 6, city: 3 },
+      isTotal: true,
+    },
     { name: { ...all, service: EVERY_SERVICE, cluster: member.city }, spread: { service: 6, cluster: 6 } },
     { name: { ...all, cluster: member.continent }, spread: { city: 3 } },
     { name: { ...all, cluster: member.city }, spread: { cluster: 3 } },

@@ -55,7 +55,7 @@ export const SUSPICION_MS: DurationMs = 120_000;
 export function ejectionsIn({ cautions = [] }: Findings): string {
   const ejected = cautions.filter(({ state }) => state === "ejected");
   return ejected
-    .map(({ service, cluster, endpoint }) => `${service} ${cluster} ${endpoint}`)
+    .map(({ service, cluster, endpoint, spared = [] }) => [service, cluster, endpoint, ...spared].join(" "))
     .sort()
     .join();
 }
