@@ -2,7 +2,7 @@
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { type Sample as Counts, evidenceOf, isConclusive } from "../traffic/evidence.ts";
 import { firstNameOf, isFile, lastNameOf } from "../traffic/kinds.ts";
-import { isWrite, WAITING_MARKS_MS } from "../traffic/samples.ts";
+import { isWrite, LATE_MS, WAITING_MARKS_MS } from "../traffic/samples.ts";
 import { type History, isLost, type Judged } from "./history.ts";
 
 export interface Diagnosis {
@@ -76,9 +76,17 @@ function compare(run: readonly Judged[], bad: readonly Judged[], peers: readonly
   const isGeneral = new Set(bad.flatMap(({ kind, result }) => (result === "failed" ? [] : kind))).size >= MANY_KINDS;
   const keyOf = ({ kind }: Judged): number => (isGeneral ? firstNameOf(kind) : kind);
   const failed = new Set(bad.map(keyOf));
+  // A peer may already take the same slowness for usual.
+  const waits = Map.groupBy(
+    bad.filter(({ result }) => result !== "failed" && result !== "cut"),
+    keyOf,
+  );
+  const isNoQuicker = (sample: Judged): boolean =>
+    sample.ms >= LATE_MS && (waits.get(keyOf(sample))?.every(({ ms }) => 2 * sample.ms > ms) ?? false);
   const around = peers
     .flatMap((peer) => peer.recent(now))
-    .filter((sample) => failed.has(keyOf(sample)) && sample.at >= from - SHARED_WITHIN_MS);
+    .filter((sample) => failed.has(keyOf(sample)) && sample.at >= from - SHARED_WITHIN_MS)
+    .map((sample) => (isNoQuicker(sample) ? { ...sample, isBad: true } : sample));
   // A success before or after the failures says nothing, because a shared fault begins and ends too.
   const theirs = around.filter(({ at, isBad }) => isBad || (from < at && at < until));
   const there = countsOf(theirs);
