@@ -48,7 +48,7 @@ export class SharedFaults {
    * The members that do not share a domain's fault. Other hubs know them by a verdict of their own. Those count only for a
    * sick or a returning domain, because a new suspicion has nothing to do with the verdict that has ended.
    */
-  sparedBy(domain: EndpointName & Partial<Pick<Caution, "state">>): EndpointName[] {
+  sparedBy(domain: EndpointName & { readonly state?: string }): EndpointName[] {
     const key = keyOfEndpoint(domain);
     const verdict = this.#verdicts.isSick(key) || domain.state === "returning" ? this.#verdicts.of(key) : undefined;
     const published = verdict ? this.#verdicts.all.filter((each) => isExceptionTo(verdict, each)) : [];
