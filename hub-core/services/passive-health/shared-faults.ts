@@ -190,7 +190,7 @@ function sparedOf(
  */
 function repairedOf(
   members: readonly WatchedEndpoint[],
-  doubt: Pick<Caution, "state" | "kinds" | "changedAt"> & Pick<PassiveVerdict, "since">,
+  doubt: (Caution | PassiveVerdict) & Pick<PassiveVerdict, "since">,
   now: Millis,
 ): EndpointName[] {
   const telling = members.map((member) =>
