@@ -2,7 +2,7 @@
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { type Sample as Counts, evidenceOf, isConclusive } from "../traffic/evidence.ts";
 import { firstNameOf, isFile, lastNameOf } from "../traffic/kinds.ts";
-import { isWrite, LATE_MS, WAITING_MARKS_MS } from "../traffic/samples.ts";
+import { isWrite, LATE_MS } from "../traffic/samples.ts";
 import { type History, isLost, type Judged } from "./history.ts";
 
 export interface Diagnosis {
@@ -28,7 +28,8 @@ const MANY_ROUTES = 4;
 /** A route with this share of the requests is the endpoint's only one. */
 const ONLY_ROUTE = 0.9;
 const LEAST_IF_FLAPPING = 10;
-const PAUSE_MS: DurationMs = 1_500;
+/** A pause of less than `ms` makes only the requests of its first `slowForMs` slow. */
+const PAUSE = { ms: 3_000, slowForMs: 3_000 - LATE_MS };
 /** A fault may reach a peer this much earlier, and still be a shared one. */
 const SHARED_WITHIN_MS: DurationMs = 60_000;
 /**
@@ -40,11 +41,11 @@ const TESTS = { suspicion: 1, cleanly: 4, alone: 200, otherwise: 1e6 };
 
 /** Returns null if nothing is unusual (PASSIVE-3, PASSIVE-4). With `areWrites`, the histories lack the reads. */
 export function diagnose(own: History, peers: readonly History[], now: Millis, areWrites = false): Diagnosis | null {
-  const recent = own.recent(now);
+  const recent = withoutPauses(own.recent(now));
   const run = runOf(recent);
   if (run.length < LEAST_VISITORS) return null;
   const bad = run.filter(({ isBad }) => isBad);
-  if (!isBroad(run, bad, own) || mayBePause(bad)) return null;
+  if (!isBroad(run, bad, own)) return null;
   const extent = extentOf(run, recent);
   // A late response can be the work that the request has asked for, whereas an error or a lost request cannot.
   const lost = bad.filter(isLost).length;
@@ -129,11 +130,16 @@ function runOf(recent: readonly Judged[]): Judged[] {
   return recent.slice(start).filter(({ mayBePoll, at }) => !mayBePoll || at > servedAt);
 }
 
-/** A short pause, as for a garbage collection, delays all requests that arrive within it. */
-function mayBePause(bad: readonly Judged[]): boolean {
-  const isShortWait = ({ result, ms }: Judged): boolean =>
-    result !== "failed" && result !== "cut" && ms < WAITING_MARKS_MS[0];
-  return bad.every(isShortWait) && (bad.at(-1) as Judged).at - (bad[0] as Judged).at < PAUSE_MS;
+/** A pause, as for a garbage collection or a single worker's slow page, delays all requests that arrive within it. */
+function withoutPauses(recent: readonly Judged[]): Judged[] {
+  let served = 0;
+  const isWait = ({ isBad, result }: Judged): boolean => isBad && result !== "failed" && result !== "cut";
+  const streaks = Map.groupBy(recent, ({ isBad, kind }) => (isBad || isFile(kind) ? served : ++served));
+  const paused = [...streaks.values()].flatMap((streak) => {
+    const waits = streak.filter(isWait);
+    return waits.every(({ at, ms }) => ms < PAUSE.ms && at - (waits[0] as Judged).at < PAUSE.slowForMs) ? waits : [];
+  });
+  return recent.filter((sample) => !paused.includes(sample));
 }
 
 /** Whether the failures remain without the worst client, without the worst sticky key, and without the worst page. */

@@ -131,6 +131,16 @@ describe("PASSIVE-16: evidence against a copy", () => {
     expect(findings().cautions?.map(({ state, clients }) => [state, clients])).toEqual([["suspect", undefined]]);
   });
 
+  test("a single worker that several links keep busy for 2.8 s each is not doubted, even if a route then fails", () => {
+    const { visit, cautioned } = federation(TWO);
+    const requests = SHOP.slice(0, 4);
+    visit(120, /eu/, requests, quick);
+    for (let link = 0; link < 8; link++)
+      for (const ms of [2_800, 2_300, 1_800, 1_300, 800, 300, 50, 50]) visit(1, /eu/, requests, () => ms);
+    visit(15, /eu/, ["GET /broken"], () => "failed");
+    expect([...cautioned]).toEqual([]);
+  });
+
   test("a copy that fails all requests keeps no client", () => {
     const { visit, findings } = federation(TWO);
     visit(60, /eu/, ["POST /mcp"], quick);

@@ -82,7 +82,7 @@ test("PASSIVE-11: three failures cut the share, and trials become more likely wh
 
 test("PASSIVE-11: a copy that was slow for a moment gets 40 % back, and all visitors after 45 s", () => {
   const { play, cautionOf } = service();
-  play(3, { a: 2_500, b: 300 });
+  play(5, { a: 2_500, b: 300 });
   expect(cautionOf("a")).toMatchObject({ state: "suspect", share: 0 });
   play(10, { a: 200, b: 300 });
   expect(cautionOf("a")?.share).toBeCloseTo(0.4, 1);
@@ -136,7 +136,7 @@ test("PASSIVE-12: the hub names a kind of request that is slow by nature, and do
 
 test("PASSIVE-12: if the peers are slow too, the visitors stay, and the hub states the present duration", () => {
   const { play, findings, cautionOf } = service();
-  play(3, { a: 2_500 });
+  play(5, { a: 2_500 });
   expect(cautionOf("a")).toMatchObject({ share: 0, spreads: true });
   play(2, { b: 2_500, c: 2_500 });
   play(3, { a: 2_500 });
@@ -173,7 +173,7 @@ test("PASSIVE-13: a surge does not turn the failures of a minute ago into an ove
 test("PASSIVE-13: the share of a long overload never looks forgotten to a proxy", () => {
   const { play, cautionOf, now } = service();
   play(3, { a: 800 }, { rate: 20 });
-  play(2, { a: 2_500 }, { rate: 20 });
+  play(2, { a: 3_500 }, { rate: 20 });
   for (let round = 0; round < 20; round++) for (const a of [200, 900, 900]) play(5, { a, b: 300, c: 300 }, { rate: 4 });
   expect(cautionOf("a")).toMatchObject({ isOverloaded: true });
   expect(now() - (cautionOf("a")?.changedAt ?? 0)).toBeLessThan(SUSPICION_MS);

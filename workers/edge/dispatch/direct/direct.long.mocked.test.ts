@@ -93,6 +93,7 @@ async function seen(env: Env, path: string, { cf, scheme = "https", ...init }: S
     headers: Object.fromEntries(response.headers),
     body: await response.text(),
   };
+  await vi.dynamicImportSettled();
   return {
     ...answer,
     received,
