@@ -127,6 +127,8 @@ describe("PASSIVE-16: evidence against a copy", () => {
     visit(120, /eu/, requests, quick);
     visit(20, /eu/, requests, () => 3_000);
     expect(findings().cautions).toMatchObject([{ state: "suspect", clients: expect.arrayContaining([7, 21]) }]);
+    visit(12, /eu/, ["GET /broken"], () => "failed");
+    expect(findings().cautions).toMatchObject([{ state: "suspect", clients: expect.any(Array) }]);
     visit(3, /us/, requests, quick);
     expect(findings().cautions?.map(({ state, clients }) => [state, clients])).toEqual([["suspect", undefined]]);
   });
