@@ -39,9 +39,21 @@ const SHARED_WITHIN_MS: DurationMs = 60_000;
  */
 const TESTS = { suspicion: 1, cleanly: 4, alone: 200, otherwise: 1e6 };
 
-/** Returns null if nothing is unusual (PASSIVE-3, PASSIVE-4). With `areWrites`, the histories lack the reads. */
-export function diagnose(own: History, peers: readonly History[], now: Millis, areWrites = false): Diagnosis | null {
-  const recent = withoutPauses(own.recent(now));
+interface Circumstances {
+  /** The histories lack the reads. */
+  readonly areWrites?: boolean;
+  /** The endpoint's ejection has ended lately, so that its next waits are probably a relapse. */
+  readonly hasReturned?: boolean;
+}
+
+/** Returns null if nothing is unusual (PASSIVE-3, PASSIVE-4). */
+export function diagnose(
+  own: History,
+  peers: readonly History[],
+  now: Millis,
+  { areWrites = false, hasReturned }: Circumstances,
+): Diagnosis | null {
+  const recent = hasReturned ? own.recent(now) : withoutPauses(own.recent(now));
   const run = runOf(recent);
   if (run.length < LEAST_VISITORS) return null;
   const bad = run.filter(({ isBad }) => isBad);
@@ -109,7 +121,7 @@ function compare(run: readonly Judged[], bad: readonly Judged[], peers: readonly
 
 /** Like `diagnose`, for histories of writes. Only errors count, in nearly all writes, and of kinds that have worked (PASSIVE-8). */
 export function diagnoseWrites(own: History, peers: readonly History[], now: Millis): Diagnosis | null {
-  const found = diagnose(own, peers, now, true);
+  const found = diagnose(own, peers, now, { areWrites: true });
   if (!found) return null;
   const failed = found.bad.filter(({ result }) => result === "failed");
   // A scanner's writes may fail at a healthy endpoint too.

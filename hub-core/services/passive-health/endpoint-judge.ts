@@ -10,6 +10,7 @@ import { MAX_KINDS_NAMED, type PassiveVerdict } from "./records.ts";
 import { hasRecovered, servesAgain } from "./recovery.ts";
 import type { JudgedEndpoint, ServiceEndpoints } from "./service-endpoints.ts";
 import { failsAll, isOutage, losesAll } from "./severity.ts";
+import { RELAPSE_MS } from "./share.ts";
 import { SharedFaults } from "./shared-faults.ts";
 import { IDLE_MS } from "./sick-endpoint.ts";
 import { type Doubt, mayBeLoad, Steering } from "./steering.ts";
@@ -172,7 +173,8 @@ export class EndpointJudge {
     if (isFailing && history.recent(now).some(({ at, isBad }) => isBad && at > verdict.changedAt + RENEW_MS))
       this.#verdicts.decide(verdict, now);
     const peers = history.hasBad || writes.hasBad ? this.peersOf(name, services).map((peer) => peer.key) : null;
-    const found = peers && this.#diagnose(watched, peers, now);
+    const hasReturned = verdict?.state === "returning" && Math.abs(now - verdict.changedAt) < RELAPSE_MS;
+    const found = peers && this.#diagnose(watched, peers, hasReturned, now);
     if (!found) {
       watched.doubtedSince = null;
       const mayQueue = this.steering.mayQueue(name, now);
@@ -183,7 +185,8 @@ export class EndpointJudge {
     const { run, bad } = found;
     const overloaded = isFailing ? [] : this.steering.takeAsOverload(watched, run, peers, now);
     for (const each of overloaded) this.suspects.delete(each);
-    watched.keepsClients = found.isOfRoute || (overloaded.length === 0 && !found.doPeersServe && !losesAll(found));
+    watched.keepsClients =
+      found.isOfRoute || (overloaded.length === 0 && !hasReturned && !found.doPeersServe && !losesAll(found));
     if (overloaded.length > 0) {
       watched.doubtedSince = null;
       return;
@@ -246,8 +249,13 @@ export class EndpointJudge {
     );
   }
 
-  #diagnose({ history, writes }: Watched, peers: readonly string[], now: Millis): Diagnosis | null {
-    const ofAll = history.hasBad ? diagnose(history, this.#bestOf(peers, "history"), now) : null;
+  #diagnose(
+    { history, writes }: Watched,
+    peers: readonly string[],
+    hasReturned: boolean,
+    now: Millis,
+  ): Diagnosis | null {
+    const ofAll = history.hasBad ? diagnose(history, this.#bestOf(peers, "history"), now, { hasReturned }) : null;
     // The writes of a wider fault must not keep the endpoint in doubt when its reads work again.
     if (ofAll && ofAll.bad.filter(({ kind }) => !isWrite(kind)).length > STRAY_READS) writes.forgetBad();
     const ofWrites = writes.hasBad ? diagnoseWrites(writes, this.#bestOf(peers, "writes"), now) : null;

@@ -143,6 +143,17 @@ describe("PASSIVE-16: evidence against a copy", () => {
     expect([...cautioned]).toEqual([]);
   });
 
+  test("a copy that gets slow again soon after its ejection keeps no client", () => {
+    const { judge, visit, findings } = federation(TWO);
+    const requests = SHOP.slice(0, 4);
+    visit(60, /eu/, requests, quick);
+    visit(60, /eu|us/, requests, (_, { cluster }) => (cluster === "eu" ? "failed" : 50));
+    visit(60, /eu/, requests, quick);
+    expect(judge.states).toEqual(["ejected", "returning"]);
+    visit(20, /eu/, requests, () => 3_000);
+    expect(findings().cautions?.map(({ state, clients }) => [state, clients])).toEqual([["suspect", undefined]]);
+  });
+
   test("a copy that fails all requests keeps no client", () => {
     const { visit, findings } = federation(TWO);
     visit(60, /eu/, ["POST /mcp"], quick);

@@ -11,7 +11,7 @@ import { RETURN_MS } from "../traffic/findings.ts";
  * share, stays near that level for half of `overMs`, and then rises quickly, as a window of CUBIC does.
  */
 const CAUTIOUS = { most: 0.4, ofFormer: 0.6, overMs: 45_000, power: 4 };
-const RELAPSE_MS: DurationMs = 120_000;
+export const RELAPSE_MS: DurationMs = 120_000;
 const FIRST_AFTER_EJECTION = 0.3;
 /** The share for each request that a doubted endpoint has served since its last failure. */
 const EARNED = { afterBurst: 1, usually: 0.2, cautiously: 0.05 };
