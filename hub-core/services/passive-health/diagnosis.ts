@@ -29,7 +29,7 @@ const MANY_ROUTES = 4;
 const ONLY_ROUTE = 0.9;
 const LEAST_IF_FLAPPING = 10;
 /** A pause of less than `ms` makes only the requests of its first `slowForMs` slow. */
-const PAUSE = { ms: 3_000, slowForMs: 3_000 - LATE_MS };
+const PAUSE = { ms: 3_000, slowForMs: 3_000 - LATE_MS, overAfterServed: 5 };
 /** A fault may reach a peer this much earlier, and still be a shared one. */
 const SHARED_WITHIN_MS: DurationMs = 60_000;
 /**
@@ -142,14 +142,20 @@ function runOf(recent: readonly Judged[]): Judged[] {
   return recent.slice(start).filter(({ mayBePoll, at }) => !mayBePoll || at > servedAt);
 }
 
-/** A pause, as for a garbage collection or a single worker's slow page, delays all requests that arrive within it. */
+/**
+ * A pause, as for a garbage collection or a single worker's slow page, delays all requests that arrive within it. Short waits
+ * therefore count only while they go on. Requests of other kinds do not end them, because they may need no database.
+ */
 function withoutPauses(recent: readonly Judged[]): Judged[] {
-  let served = 0;
   const isWait = ({ isBad, result }: Judged): boolean => isBad && result !== "failed" && result !== "cut";
-  const streaks = Map.groupBy(recent, ({ isBad, kind }) => (isBad || isFile(kind) ? served : ++served));
-  const paused = [...streaks.values()].flatMap((streak) => {
+  const kinds = new Set(recent.filter(isWait).map(({ kind }) => kind));
+  let served = 0;
+  const streaks = Map.groupBy(recent, ({ isBad, kind }) => (isBad || !kinds.has(kind) ? served : ++served));
+  const paused = [...streaks].flatMap(([servedBefore, streak]) => {
     const waits = streak.filter(isWait);
-    return waits.every(({ at, ms }) => ms < PAUSE.ms && at - (waits[0] as Judged).at < PAUSE.slowForMs) ? waits : [];
+    const isOver = served - servedBefore >= PAUSE.overAfterServed;
+    const isBrief = waits.every(({ at }) => at - (waits[0] as Judged).at < PAUSE.slowForMs);
+    return (isOver || isBrief) && waits.every(({ ms }) => ms < PAUSE.ms) ? waits : [];
   });
   return recent.filter((sample) => !paused.includes(sample));
 }

@@ -143,6 +143,17 @@ describe("PASSIVE-16: evidence against a copy", () => {
     expect([...cautioned]).toEqual([]);
   });
 
+  test("a route that stays quick does not hide that all others take 2 s", () => {
+    const { visit, cautioned } = federation(TWO);
+    const requests = SHOP.slice(0, 4);
+    visit(120, /eu/, [...requests, "GET /ping"], quick);
+    for (let round = 0; round < 10; round++) {
+      visit(3, /eu/, requests, () => 2_000);
+      visit(1, /eu/, ["GET /ping"], quick);
+    }
+    expect([...cautioned]).toEqual(["suspect"]);
+  });
+
   test("a copy that gets slow again soon after its ejection keeps no client", () => {
     const { judge, visit, findings } = federation(TWO);
     const requests = SHOP.slice(0, 4);
