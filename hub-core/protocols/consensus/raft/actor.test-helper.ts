@@ -68,8 +68,8 @@ export class Actor {
     this.raft.start(now);
   }
 
-  static with(id: HubId, setup: LogSetup, seed = 1): Actor {
-    return new Actor(id, diskWith(setup), 0, seed);
+  static with(id: HubId, setup: LogSetup, seed = 1, timing = TIMING): Actor {
+    return new Actor(id, diskWith(setup), 0, seed, timing);
   }
 
   /** Creates a leader that `by` elected in the next term. Its election messages are discarded. */

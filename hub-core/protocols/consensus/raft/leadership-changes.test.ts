@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { contextAt } from "../../../base/machine/context.test-helper.ts";
 import type { HubId } from "../../../base/types.ts";
-import { replicaOf, votersOf } from "../consensus.test-helper.ts";
+import { replicaOf, TIMING, votersOf } from "../consensus.test-helper.ts";
 import { Actor, only, says } from "./actor.test-helper.ts";
 import { Candidacy } from "./candidacy.ts";
 
@@ -124,6 +124,18 @@ test("RAFT-45: a transfer is aborted after an election timeout", () => {
     actor.passes(100);
   }
   expect([actor.role, actor.leadership.transferring, actor.leadership.mayPropose]).toEqual(["leader", null, true]);
+});
+
+test("RAFT-45: with a long election timeout, a target that fails blocks writes for only 3 s", () => {
+  const actor = Actor.with("a", THREE, 1, { ...TIMING, electionMs: 17_000 });
+  actor.elect(["b", "c"]);
+  actor.acknowledged(1, ["b", "c"]);
+  transfer(actor, "b");
+  const mayProposeAfter = (ms: number): boolean => {
+    actor.passes(ms);
+    return actor.leadership.mayPropose;
+  };
+  expect([mayProposeAfter(2_900), mayProposeAfter(100)]).toEqual([false, true]);
 });
 
 test("RAFT-45: no transfer to a learner or non-member, in a joint configuration, or before the term's first commit", () => {

@@ -16,6 +16,8 @@ const FLUSH_MS = 10;
 
 /** Election timeouts until a new leader's first quorum check. Busy followers need the extra time to respond. */
 const FIRST_QUORUM_CHECK_TIMEOUTS = 3;
+/** No write is appended during a transfer. With a long election timeout, a target that fails would cost holders their locks. */
+const LONGEST_TRANSFER_MS = 3_000;
 
 export class Leadership {
   readonly #s: RaftState;
@@ -218,7 +220,8 @@ export class Leadership {
     const fit = progress && isVoter(this.#s.configuration, target, progress.member.replica);
     if (!fit || this.#transfer || this.#s.configuration.outgoing !== null || !this.settled) return false;
     this.wake(ctx.now);
-    this.#transfer = { target, until: ctx.now + this.#s.timing.electionMs, asked: false };
+    const until = ctx.now + Math.min(this.#s.timing.electionMs, LONGEST_TRANSFER_MS);
+    this.#transfer = { target, until, asked: false };
     this.#runTransfer(ctx);
     return true;
   }
