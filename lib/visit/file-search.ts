@@ -26,7 +26,7 @@ const MAX_ATTEMPTS = 2;
 const LOADING_MS: DurationMs = 5_000;
 /** A bundler has put a hash into the path, as in `app-Bx3k9aQz.js` and `main.3f9c2ab1.css`, or does so for the whole folder. */
 const HASHED =
-  /[-.]((?![-a-z]{8}|[a-z]+-\d+\.)[\w-]{8}|[\da-f]{8,})\.[\w.]+$|\/_(next\/(static|data)|app\/immutable|nuxt|astro)\//;
+  /[-.]((?![-a-z]{8}|[a-z]+-\d+\.)[\w-]{8}|[\da-f]{8,})\.[\w.]+$|\/[\da-f]{16,}\.\w+$|\/_(next\/(static|data)|app\/immutable|nuxt|astro)\//;
 
 export interface FileSearch<A> {
   /** The response of the build that has the file, or null. */

@@ -95,6 +95,7 @@ test.each([
     "/b/app-Bx3k9a-z.js",
     "/b/app-BxQkraQz.js.map",
     "/b/main.3f9c2ab1e07d.css",
+    "/b/31d6cfe0d16ae931b73c.png",
     "/_next/data/b/cart.json",
   ];
   for (const path of hashed) expect(await get(path), path).toBe("b after ab");

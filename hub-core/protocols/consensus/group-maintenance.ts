@@ -9,7 +9,7 @@ import type { Configuration, Verdict } from "../../base/wire/log.ts";
 import type { Consensus, ConsensusContext } from "./consensus.ts";
 import { LeadershipReturn } from "./leadership-return.ts";
 import { newLineage } from "./lineage.ts";
-import type { Leadership } from "./raft/index.ts";
+import { type Leadership, transferMsOf } from "./raft/index.ts";
 import {
   foundingVoters,
   isStillRequired,
@@ -192,7 +192,7 @@ export class GroupMaintenance {
    */
   #change(to: Configuration, pending: PendingChange | null, leadership: Leadership, ctx: ConsensusContext): void {
     if (to.outgoing !== null) {
-      const until = ctx.now + 2 * this.#c.options.timing.electionMs;
+      const until = ctx.now + 2 * transferMsOf(this.#c.options.timing);
       const change = { ...(pending ?? { round: leadership.beginRound(ctx), until }), to };
       if (!isConfirmed(change, leadership)) this.#pending = change;
     }

@@ -39,21 +39,9 @@ const SHARED_WITHIN_MS: DurationMs = 60_000;
  */
 const TESTS = { suspicion: 1, cleanly: 4, alone: 200, otherwise: 1e6 };
 
-interface Circumstances {
-  /** The histories lack the reads. */
-  readonly areWrites?: boolean;
-  /** The endpoint's ejection has ended lately, so that its next waits are probably a relapse. */
-  readonly hasReturned?: boolean;
-}
-
-/** Returns null if nothing is unusual (PASSIVE-3, PASSIVE-4). */
-export function diagnose(
-  own: History,
-  peers: readonly History[],
-  now: Millis,
-  { areWrites = false, hasReturned }: Circumstances,
-): Diagnosis | null {
-  const recent = hasReturned ? own.recent(now) : withoutPauses(own.recent(now));
+/** Returns null if nothing is unusual (PASSIVE-3, PASSIVE-4). With `areWrites`, the histories lack the reads. */
+export function diagnose(own: History, peers: readonly History[], now: Millis, areWrites = false): Diagnosis | null {
+  const recent = withoutPauses(own.recent(now), own.badSince);
   const run = runOf(recent);
   if (run.length < LEAST_VISITORS) return null;
   const bad = run.filter(({ isBad }) => isBad);
@@ -121,7 +109,7 @@ function compare(run: readonly Judged[], bad: readonly Judged[], peers: readonly
 
 /** Like `diagnose`, for histories of writes. Only errors count, in nearly all writes, and of kinds that have worked (PASSIVE-8). */
 export function diagnoseWrites(own: History, peers: readonly History[], now: Millis): Diagnosis | null {
-  const found = diagnose(own, peers, now, { areWrites: true });
+  const found = diagnose(own, peers, now, true);
   if (!found) return null;
   const failed = found.bad.filter(({ result }) => result === "failed");
   // A scanner's writes may fail at a healthy endpoint too.
@@ -146,18 +134,22 @@ function runOf(recent: readonly Judged[]): Judged[] {
  * A pause, as for a garbage collection or a single worker's slow page, delays all requests that arrive within it. Short waits
  * therefore count only while they go on. Requests of other kinds do not end them, because they may need no database.
  */
-function withoutPauses(recent: readonly Judged[]): Judged[] {
+function withoutPauses(recent: readonly Judged[], badSince: Millis): Judged[] {
   const isWait = ({ isBad, result }: Judged): boolean => isBad && result !== "failed" && result !== "cut";
   const kinds = new Set(recent.filter(isWait).map(({ kind }) => kind));
   let served = 0;
   const streaks = Map.groupBy(recent, ({ isBad, kind }) => (isBad || !kinds.has(kind) ? served : ++served));
   const paused = [...streaks].flatMap(([servedBefore, streak]) => {
     const waits = streak.filter(isWait);
+    const since = Math.min(waits[0]?.at ?? 0, servedBefore === 0 && served === 0 ? badSince : Infinity);
     const isOver = served - servedBefore >= PAUSE.overAfterServed;
-    const isBrief = waits.every(({ at }) => at - (waits[0] as Judged).at < PAUSE.slowForMs);
+    const isBrief = waits.every(({ at }) => at - since < PAUSE.slowForMs);
     return (isOver || isBrief) && waits.every(({ ms }) => ms < PAUSE.ms) ? waits : [];
   });
-  return recent.filter((sample) => !paused.includes(sample));
+  // Callers with a short deadline give up in a single pause too, but not again and again.
+  const lost = paused.filter(isLost);
+  const isRepeated = (lost.at(-1)?.at ?? 0) - (lost[0]?.at ?? 0) >= PAUSE.slowForMs;
+  return recent.filter((sample) => !paused.includes(sample) || (isRepeated && isLost(sample)));
 }
 
 /** Whether the failures remain without the worst client, without the worst sticky key, and without the worst page. */

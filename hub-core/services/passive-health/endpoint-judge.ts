@@ -173,8 +173,8 @@ export class EndpointJudge {
     if (isFailing && history.recent(now).some(({ at, isBad }) => isBad && at > verdict.changedAt + RENEW_MS))
       this.#verdicts.decide(verdict, now);
     const peers = history.hasBad || writes.hasBad ? this.peersOf(name, services).map((peer) => peer.key) : null;
-    const hasReturned = verdict?.state === "returning" && Math.abs(now - verdict.changedAt) < RELAPSE_MS;
-    const found = peers && this.#diagnose(watched, peers, hasReturned, now);
+
+    const found = peers && this.#diagnose(watched, peers, now);
     if (!found) {
       watched.doubtedSince = null;
       const mayQueue = this.steering.mayQueue(name, now);
@@ -185,6 +185,7 @@ export class EndpointJudge {
     const { run, bad } = found;
     const overloaded = isFailing ? [] : this.steering.takeAsOverload(watched, run, peers, now);
     for (const each of overloaded) this.suspects.delete(each);
+    const hasReturned = verdict?.state === "returning" && Math.abs(now - verdict.changedAt) < RELAPSE_MS;
     watched.keepsClients =
       found.isOfRoute || (overloaded.length === 0 && !hasReturned && !found.doPeersServe && !losesAll(found));
     if (overloaded.length > 0) {
@@ -252,10 +253,10 @@ export class EndpointJudge {
   #diagnose(
     { history, writes }: Watched,
     peers: readonly string[],
-    hasReturned: boolean,
+
     now: Millis,
   ): Diagnosis | null {
-    const ofAll = history.hasBad ? diagnose(history, this.#bestOf(peers, "history"), now, { hasReturned }) : null;
+    const ofAll = history.hasBad ? diagnose(history, this.#bestOf(peers, "history"), now) : null;
     // The writes of a wider fault must not keep the endpoint in doubt when its reads work again.
     if (ofAll && ofAll.bad.filter(({ kind }) => !isWrite(kind)).length > STRAY_READS) writes.forgetBad();
     const ofWrites = writes.hasBad ? diagnoseWrites(writes, this.#bestOf(peers, "writes"), now) : null;

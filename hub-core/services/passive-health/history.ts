@@ -65,6 +65,8 @@ export class History {
   /** The starts of the latest requests that took hardly longer than usual. */
   #promptAt: Millis[] = [];
 
+  /** The start of its unbroken run of bad samples. A busy endpoint's recent samples are too few to show it. */
+  badSince: Millis = Infinity;
   /** Its latest visitors, with the newest last. */
   visitors: number[] = [];
   /** The latest requests that it has got after another endpoint, at most one of each client. */
@@ -81,6 +83,7 @@ export class History {
       for (const [kind, times] of each.#times) merged.#times.set(kind, [...times]);
       if (each.#main.lead > merged.#main.lead) merged.#main = { ...each.#main };
     }
+    merged.badSince = all.reduce((earliest, { badSince }) => Math.min(earliest, badSince), Infinity);
     merged.#promptAt = latestOf(all.flatMap((each) => each.#promptAt));
     const share = Math.ceil(MAX_VISITORS / all.length);
     merged.visitors = [...new Set(all.flatMap(({ visitors }) => visitors.slice(-share)))].slice(-MAX_VISITORS);
@@ -169,6 +172,9 @@ export class History {
       wasQuick: (usualMs ?? Infinity) < WAITING_MARKS_MS[0],
       isLearned: false,
     };
+    const endsRun =
+      at > this.badSince && (!this.hasBad || this.#recent.some((each) => each.isBad && each.kind === kind));
+    if (isBad || endsRun) this.badSince = isBad ? Math.min(this.badSince, at) : Infinity;
     this.#keep(judged);
     if (this.hasBad) this.#excuseOvertaken();
     if (sample.isRepeat && result !== "waiting")
@@ -199,11 +205,13 @@ export class History {
 
   /** Takes all recent samples as usual. */
   acquit(): void {
+    this.badSince = Infinity;
     for (const sample of this.#recent.splice(0)) this.#learn(sample);
   }
 
   /** The successes before them go too, or the endpoint would look better than a peer that had the same outage. */
   forgetBad(): void {
+    this.badSince = Infinity;
     const failedAt = Math.max(...this.#recent.filter(({ isBad }) => isBad).map(({ at }) => at));
     this.#recent = this.#recent.filter(({ at }) => at > failedAt);
   }

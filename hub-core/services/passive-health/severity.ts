@@ -18,7 +18,8 @@ export function isOutage(found: Diagnosis): boolean {
 export function losesAll({ run, bad }: Diagnosis): boolean {
   const kinds = new Set(bad.map(({ kind }) => kind));
   // One failing route does not make the others, which are only slow, lose their requests.
-  if (kinds.size > 1 && new Set(bad.filter(isLost).map(({ kind }) => kind)).size === 1) return false;
+  const lost = bad.filter(isLost);
+  if (2 * lost.length <= bad.length && kinds.size > 1 && new Set(lost.map(({ kind }) => kind)).size === 1) return false;
   const ended = run.filter((each) => isLost(each) || (each.result === "served" && kinds.has(each.kind)));
   return ended.length >= IN_A_ROW.toTryPeers && ended.slice(-IN_A_ROW.toTryPeers).every(isLost);
 }

@@ -109,7 +109,7 @@ export class SharedFaults {
     const own = failed && domainsOf(failed.located).find(({ name }) => keyOfEndpoint(name) === keyOfEndpoint(domain));
     if (!own || !sparedOf(members, own, now)) return false;
     const histories = members.map(({ history }) => history);
-    return diagnose(History.merged(histories, now), [], now, {}) !== null;
+    return diagnose(History.merged(histories, now), [], now) !== null;
   }
 
   /** Spares the members of a suspect or sick domain that serve, and returns them. */

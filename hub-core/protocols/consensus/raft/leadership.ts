@@ -1,11 +1,11 @@
 /** The leader role for one term: replicates entries, advances the commit index and confirms reads. */
 import type { Context, Outbox } from "../../../base/machine/outbox.ts";
-import { type HubId, invariant, type Millis, unreachable } from "../../../base/types.ts";
+import { type DurationMs, type HubId, invariant, type Millis, unreachable } from "../../../base/types.ts";
 import type { Command, Configuration, Replica } from "../../../base/wire/log.ts";
 import type { MessageOf } from "../../../base/wire/messages.ts";
 import { isMajority, isVoter, type QuorumView, quorumView, replicasOf, storedByQuorum } from "./configuration.ts";
 import { Progress } from "./progress.ts";
-import type { EncodedSnapshot, RaftState } from "./raft-state.ts";
+import type { EncodedSnapshot, RaftState, RaftTiming } from "./raft-state.ts";
 import { type ReadAsked, ReadIndex, type ReadReady } from "./read-index.ts";
 import { Sender, type Sending } from "./sender.ts";
 
@@ -16,8 +16,11 @@ const FLUSH_MS = 10;
 
 /** Election timeouts until a new leader's first quorum check. Busy followers need the extra time to respond. */
 const FIRST_QUORUM_CHECK_TIMEOUTS = 3;
+
 /** No write is appended during a transfer. With a long election timeout, a target that fails would cost holders their locks. */
-const LONGEST_TRANSFER_MS = 3_000;
+export function transferMsOf({ electionMs }: RaftTiming): DurationMs {
+  return Math.min(electionMs, 3_000);
+}
 
 export class Leadership {
   readonly #s: RaftState;
@@ -220,7 +223,7 @@ export class Leadership {
     const fit = progress && isVoter(this.#s.configuration, target, progress.member.replica);
     if (!fit || this.#transfer || this.#s.configuration.outgoing !== null || !this.settled) return false;
     this.wake(ctx.now);
-    const until = ctx.now + Math.min(this.#s.timing.electionMs, LONGEST_TRANSFER_MS);
+    const until = ctx.now + transferMsOf(this.#s.timing);
     this.#transfer = { target, until, asked: false };
     this.#runTransfer(ctx);
     return true;
