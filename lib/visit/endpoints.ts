@@ -29,7 +29,7 @@ import { keyOf } from "../proxy/outliers.ts";
 export type Cautioned = Target & Caution & { readonly subject: string };
 type ServiceName = Pick<EndpointName, "namespace" | "service">;
 
-/** Of several cautions on an endpoint, the first of these counts. */
+/** The most severe state comes first. It applies if an endpoint has several cautions. */
 const STATES: readonly Caution["state"][] = ["ejected", "suspect", "failing", "returning"];
 
 export class Endpoints {

@@ -46,7 +46,7 @@ class Stratum {
   oldFailedAt: Millis = -Infinity;
 }
 
-/** What one hub has counted during one run. */
+/** The counts of one hub during one run. */
 export class Cohorts {
   /** The requests of each cohort in the run, whether or not they are compared. */
   readonly #all = new Map<number, Record<Side, Figures>>();
