@@ -57,9 +57,8 @@ export class HubObject extends DurableObject<Env> implements HubMethods {
     depth?: number,
     times?: CallTimes,
   ): Promise<RpcMessage<Reply>[]> {
-    if (!this.#process) return questions.map(() => this.#unknown());
-    this.#process.calls.invokedByEdge(depth);
-    return (await this.#process.ask(questions.map(received<Question>), times)).map(sent);
+    this.#process?.calls.invokedByEdge(depth);
+    return (await this.#answer(questions.map(received<Question>), times)).map(sent);
   }
 
   introduce(hubs: readonly HubIdentity[]): Reply {
@@ -85,8 +84,7 @@ export class HubObject extends DurableObject<Env> implements HubMethods {
 
   /** Handles syncs, WebSocket upgrades and POSTs from peers. All other requests arrive through `ask`. */
   override async fetch(request: Request): Promise<Response> {
-    if (code.isSyncCall(request))
-      return code.answerSync(request, ({ question, times }) => this.ask(question, undefined, times).then(received));
+    if (code.isSyncCall(request)) return this.#sync(request);
     if (!this.#process) return this.#scratch.fetch(request);
     if (code.isPollRequest(request)) {
       this.#process.calls.invokedByEdge();
@@ -116,6 +114,16 @@ export class HubObject extends DurableObject<Env> implements HubMethods {
 
   override alarm(): void {
     (this.#process ?? this.#scratch).alarm();
+  }
+
+  /** The invocation begins before the body is read. By then another event may have replaced it. */
+  #sync(request: Request): Promise<Response> {
+    this.#process?.calls.invokedByEdge();
+    return code.answerSync(request, async ({ question, times }) => (await this.#answer([question], times))[0] as Reply);
+  }
+
+  async #answer(questions: readonly Question[], times?: CallTimes): Promise<Reply[]> {
+    return this.#process?.ask(questions, times) ?? questions.map(() => this.#unknown());
   }
 
   #unknown(): Reply {
