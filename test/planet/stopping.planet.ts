@@ -1,7 +1,7 @@
 /** `mpreg stop` completes requests in flight, does not wait for watches, and alarms nobody. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import type { Incident } from "../../client/answers.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
 import { served } from "./questions.ts";
@@ -13,7 +13,11 @@ let planet: LocalPlanet;
 
 beforeAll(async () => {
   planet = await LocalPlanet.at(join(import.meta.dirname, "three-regions.yaml"));
+});
+
+beforeEach(async () => {
   await planet.start();
+  return () => planet.stop();
 });
 
 afterAll(() => planet.remove());
@@ -22,11 +26,16 @@ interface Health {
   readonly in_flight: number;
 }
 
-/** Requests in flight at the cluster that serves clients in `us-east`. */
-async function inFlight(): Promise<number> {
-  const { body } = await planet.call("us-east", "/api/route?service=checkout&from=Ashburn");
-  const { url } = (body as { chosen: { url: string } }).chosen;
-  return ((await (await fetch(`${url}/health`)).json()) as Health).in_flight;
+/** The addresses of all clusters with the service. The front door may choose any region, and the router any cluster. */
+async function checkoutUrls(): Promise<string[]> {
+  const { body } = await served(planet, "us-east", "/api/route?service=checkout&from=Ashburn&limit=10");
+  const { chosen, alternatives } = body as { chosen: { url: string }; alternatives: { url: string }[] };
+  return [chosen, ...alternatives].map(({ url }) => url);
+}
+
+async function inFlightAt(urls: readonly string[]): Promise<number> {
+  const healths = await Promise.all(urls.map(async (url) => (await fetch(`${url}/health`)).json() as Promise<Health>));
+  return healths.reduce((sum, { in_flight }) => sum + in_flight, 0);
 }
 
 async function watchAt(url: string): Promise<Response> {
@@ -38,6 +47,9 @@ async function watchAt(url: string): Promise<Response> {
 }
 
 test("requests in flight end first, at the front door and at a region's own address", async () => {
+  const urls = await checkoutUrls();
+  expect(urls).toHaveLength(6);
+  await watchAt(planet.state.url);
   const path = `/proxy/checkout/order?delay_ms=${SLOW_MS}`;
   const answers = [null, "us-east"].map((where) =>
     planet.call(where, path, { method: "POST", body: 1, timeoutMs: 30_000 }).then(
@@ -45,8 +57,9 @@ test("requests in flight end first, at the front door and at a region's own addr
       (error: unknown) => String(error),
     ),
   );
-  await watchAt(planet.state.url);
-  await until("both are at the cluster", 5_000, async () => (await inFlight()) === 2);
+  // An answer that comes first shows why its request is not in flight.
+  const arrived = until("both are at a cluster", 30_000, async () => (await inFlightAt(urls)) === 2 && "in flight");
+  expect(await Promise.race([arrived, ...answers])).toBe("in flight");
   const { code, stdout, stderr } = await planet.stop();
   expect(await Promise.all(answers)).toEqual([200, 200]);
   expect([code, stdout]).toEqual([0, expect.stringContaining("its state stays in")]);
@@ -54,7 +67,6 @@ test("requests in flight end first, at the front door and at a region's own addr
 });
 
 test("INC-2: a stop opens no incident, although clients watch in every region and a request comes too late", async () => {
-  await planet.start();
   const watches = await Promise.all(planet.state.regions.map(({ url }) => watchAt(url)));
   const ended = Promise.allSettled(watches.map((watch) => watch.text()));
   const slow = (delayMs: number): Promise<unknown> =>
