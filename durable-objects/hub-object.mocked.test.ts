@@ -25,6 +25,7 @@ vi.mock("./hub-code.ts", async () => ({
     calls = mocks.calls;
     sessions = { accept: () => new Response() };
     start() {}
+    gather() {}
     ask = async () => [{ ok: false, status: 503 }];
   },
 }));
@@ -37,7 +38,7 @@ async function started() {
     storage: { getAlarm: async () => null },
     blockConcurrencyWhile: (start: () => Promise<unknown>) => (starting = start()),
   };
-  const hub = new HubObject(ctx as unknown as DurableObjectState, {} as Env, async () => vi.fn());
+  const hub = new HubObject(ctx as unknown as DurableObjectState, {} as Env, vi.fn());
   await starting;
   /** The depth of a call that the hub makes now, or null if the call has to wait. */
   const depthOfCall = () => {
@@ -63,5 +64,11 @@ test("REST-4: a peer's request stays the newest invocation if it arrives while a
   const synced = sync();
   await hub.fetch(new Request("https://hub/peer/a", { headers: { [DEPTH_HEADER]: String(MAX_CALL_DEPTH) } }));
   await synced;
+  expect(depthOfCall()).toBeNull();
+});
+
+test("REST-4: a hub that a peer's request wakes in passing continues that request's chain", async () => {
+  const { hub, depthOfCall } = await started();
+  hub.gather({ counters: [], histograms: [] }, MAX_CALL_DEPTH);
   expect(depthOfCall()).toBeNull();
 });

@@ -73,8 +73,8 @@ export class HubObject extends DurableObject<Env> implements HubMethods {
     return this.#process?.tickets.redeem(id, expiresAt, Date.now()) ?? "expired";
   }
 
-  gather(counts: Counts): void {
-    this.#process?.calls.invokedByEdge();
+  gather(counts: Counts, depth?: number): void {
+    this.#process?.calls.invokedByEdge(depth);
     this.#process?.gather(counts);
   }
 

@@ -17,7 +17,7 @@ export interface HubMethods {
   introduce(hubs: readonly HubIdentity[]): Reply;
   redeemTicket(id: string, expiresAt: Millis): Redemption;
   /** Adds the metric counts that an edge isolate has accumulated since its last flush. */
-  gather(counts: Counts): void;
+  gather(counts: Counts, depth?: number): void;
   /** Runs a health check for a hub whose own connections are all waiting for hung clusters (REG-34). */
   check(check: HttpCheck): Promise<CheckOutcome>;
 }

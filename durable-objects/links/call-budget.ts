@@ -11,6 +11,11 @@ import type { Dialler } from "./dial.ts";
 /** Depth of the invocation that a request causes at the receiving hub. */
 export const DEPTH_HEADER = "x-mpreg-depth";
 
+export function depthIn(headers: Headers): number | undefined {
+  const depth = Number(headers.get(DEPTH_HEADER));
+  return Number.isInteger(depth) && depth > 0 ? depth : undefined;
+}
+
 /**
  * Maximum length of a chain of hubs calling each other. It is only half of the platform's limit, because our count can
  * be too low: a call that waits for a storage write may be charged to a later, deeper invocation.
@@ -68,15 +73,14 @@ export class CallBudget {
     this.#begin(1);
   }
 
-  /** A hub that acts as the edge of a client session knows the depth of its call. */
+  /** The depth is known if the caller is a hub with a client session, or an edge with a peer's request. */
   invokedByEdge(depth: number = EDGE_CALL_DEPTH): void {
     this.#begin(depth);
   }
 
   /** Starts the budget for an incoming request. One without a depth header counts as maximally deep. */
   invokedByFetch(headers: Headers): void {
-    const depth = Number(headers.get(DEPTH_HEADER));
-    this.#begin(Number.isInteger(depth) && depth > 0 ? depth : MAX_CALL_DEPTH);
+    this.#begin(depthIn(headers) ?? MAX_CALL_DEPTH);
   }
 
   /**

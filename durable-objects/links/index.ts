@@ -1,7 +1,7 @@
 export { bearerToken } from "../../lib/http/bearer-token.ts";
 export { FederationKeys } from "../../lib/http/federation-keys.ts";
 export { edgeUrl, peerUrl } from "../../lib/http/peer-address.ts";
-export { CallBudget, DEPTH_HEADER, MAX_CALL_DEPTH } from "./call-budget.ts";
+export { CallBudget, DEPTH_HEADER, depthIn, MAX_CALL_DEPTH } from "./call-budget.ts";
 export { dial } from "./dial.ts";
 export { PeerLinks, type PeerRoute } from "./peer-links.ts";
 export { PEER_TOKEN_HEADER, PeerTokens } from "./peer-token.ts";

@@ -11,7 +11,7 @@ test("REST-4, REST-5: no chain is deeper than 8 and no write fails, before and a
     for await (const phase of callChainPhases(planet, 25)) {
       expect(phase).toMatchObject({ failures: [], exceeded: [] });
       expect(phase.deepest).toBeGreaterThan(2);
-      expect(phase.deepest).toBeLessThanOrEqual(8);
+      expect(phase.deepest, `${phase.name}: ${phase.deepestCall}`).toBeLessThanOrEqual(8);
     }
     const regions = planet.state.regions.map(({ region }) => region);
     expect(await planet.counter("federation_socket_messages_total", regions)).toBeGreaterThan(0);

@@ -10,13 +10,15 @@ export interface Phase {
   readonly writes: number;
   /** The responses to the writes that did not succeed. */
   readonly failures: readonly string[];
-  /** Both cover the time since the planet started. */
+  /** These three cover the time since the planet started. */
   readonly deepest: number;
+  readonly deepestCall: string;
   readonly exceeded: readonly string[];
 }
 
 interface PlatformLine {
   readonly depth: number;
+  readonly invoked_by: string;
   readonly limit?: string;
   readonly call?: string;
 }
@@ -33,11 +35,13 @@ export async function* callChainPhases(planet: LocalPlanet, writesPerRegion: num
       );
     const failures = await Promise.all(regions.map((region) => write(planet, region, writesPerRegion)));
     const lines = await platformLines(planet);
+    const deepest = lines.reduce((a, b) => (b.depth > a.depth ? b : a));
     return {
       name,
       writes: regions.length * writesPerRegion,
       failures: failures.flat(),
-      deepest: Math.max(...lines.map(({ depth }) => depth)),
+      deepest: deepest.depth,
+      deepestCall: deepest.invoked_by,
       exceeded: lines.flatMap(({ limit, call }) => (limit ? `${limit}: ${call}` : [])),
     };
   };

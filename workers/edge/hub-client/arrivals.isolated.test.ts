@@ -1,4 +1,5 @@
 import { expect, test, vi } from "vitest";
+import { DEPTH_HEADER } from "../../../durable-objects/links/index.ts";
 import { answered } from "../../../hub-core/base/problem.ts";
 import { sleep } from "../../../lib/waits.ts";
 import { inVirtualTime } from "../../base/virtual-time.test-helper.ts";
@@ -54,3 +55,19 @@ test.each([
     expect(gather).toHaveBeenCalledTimes(probes);
   },
 );
+
+test.each([
+  [{ [DEPTH_HEADER]: "7" }, 7],
+  [{ [DEPTH_HEADER]: "-1" }, undefined],
+  [{}, undefined],
+])("REST-4: a first request with the headers %j wakes the other hubs at the depth %s", async (headers, expected) => {
+  const woken: unknown[] = [];
+  const stubOf = (hub: string) =>
+    ({
+      fetch: async () => new Response(),
+      gather: async (_counts: unknown, depth?: number) => void woken.push([hub, depth]),
+    }) as unknown as HubStub;
+  const through = new Arrivals(["called", "sibling"]).through(stubOf, () => undefined);
+  await through("called").fetch(new Request("https://hub/peer/called", { headers }));
+  expect(woken).toEqual([["sibling", expected]]);
+});

@@ -5,6 +5,7 @@
  * A Durable Object runs only once it has been called. So with an isolate's first call, the other hubs of the region get
  * their probe too, unless that call shows that they run.
  */
+import { depthIn } from "../../../durable-objects/links/index.ts";
 import { type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
@@ -34,8 +35,9 @@ export class Arrivals {
   through(stubOf: StubOf, keep: Keep): StubOf {
     return (hub) => {
       const stub = stubOf(hub);
-      const wakeOthers = (): void => {
-        for (const other of this.#toWake.splice(0)) if (other !== hub) void this.#probe(other, stubOf(other), keep);
+      const wakeOthers = (depth?: number): void => {
+        for (const other of this.#toWake.splice(0))
+          if (other !== hub) void this.#probe(other, stubOf(other), keep, depth);
       };
       return {
         ...stub,
@@ -49,7 +51,8 @@ export class Arrivals {
           );
         },
         fetch: (request) => {
-          wakeOthers();
+          // The probes belong to the chain of a peer's request (REST-4).
+          wakeOthers(depthIn(request.headers));
           return stub.fetch(request);
         },
       };
@@ -79,8 +82,8 @@ export class Arrivals {
     return (await within(Math.max(LOOK_MS, wantedAt + ARRIVES_WITHIN_MS - Date.now()), Promise.race(signs))) ?? false;
   }
 
-  #probe(hub: HubId, stub: HubStub, keep: Keep): Promise<true> {
-    return this.#noted(hub, stub.gather({ counters: [], histograms: [] }), keep);
+  #probe(hub: HubId, stub: HubStub, keep: Keep, depth?: number): Promise<true> {
+    return this.#noted(hub, stub.gather({ counters: [], histograms: [] }, depth), keep);
   }
 
   /** An error also counts as a response. The actual request will handle it. */

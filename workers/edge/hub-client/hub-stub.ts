@@ -15,7 +15,7 @@ export interface HubStub {
   /** Sends a batch and returns the replies in request order. */
   askAll(questions: readonly Question[], waits?: CallTimes["waits"]): Promise<Reply[]>;
   /** Delivers the metrics that an edge isolate has accumulated. */
-  gather(counts: Counts): Promise<void>;
+  gather(counts: Counts, depth?: number): Promise<void>;
   introduce(hubs: readonly HubIdentity[]): Promise<Reply>;
   /** Carries HTTP and WebSocket requests of peers and agents. */
   fetch(request: Request): Promise<Response>;
@@ -45,7 +45,7 @@ export function namespaceStubs(namespace: Env["HUB"], region: Deployment["region
         const replies = await object().askAll(questions.map(sent), undefined, times);
         return replies.map((reply) => checkDelay(times, received(reply)));
       },
-      gather: (counts) => object().gather(counts),
+      gather: (counts, depth) => object().gather(counts, depth),
       introduce: (hubs) => object().introduce(hubs),
       fetch: (request) => object().fetch(request),
     };
