@@ -4,6 +4,7 @@ import { type Sample as Counts, evidenceOf, isConclusive } from "../traffic/evid
 import { firstNameOf, isFile, lastNameOf } from "../traffic/kinds.ts";
 import { isWrite, LATE_MS } from "../traffic/samples.ts";
 import { type History, isLost, type Judged } from "./history.ts";
+import { withoutPauses } from "./pauses.ts";
 
 export interface Diagnosis {
   /** The samples since the failures began. */
@@ -28,8 +29,6 @@ const MANY_ROUTES = 4;
 /** A route with this share of the requests is the endpoint's only one. */
 const ONLY_ROUTE = 0.9;
 const LEAST_IF_FLAPPING = 10;
-/** A pause of less than `ms` makes only the requests of its first `slowForMs` slow. */
-const PAUSE = { ms: 3_000, slowForMs: 3_000 - LATE_MS, overAfterServed: 5 };
 /** A fault may reach a peer this much earlier, and still be a shared one. */
 const SHARED_WITHIN_MS: DurationMs = 60_000;
 /**
@@ -41,11 +40,12 @@ const TESTS = { suspicion: 1, cleanly: 4, alone: 200, otherwise: 1e6 };
 
 /** Returns null if nothing is unusual (PASSIVE-3, PASSIVE-4). With `areWrites`, the histories lack the reads. */
 export function diagnose(own: History, peers: readonly History[], now: Millis, areWrites = false): Diagnosis | null {
-  const recent = withoutPauses(own.recent(now), own.badSince);
-  const run = runOf(recent);
+  const recent = own.recent(now);
+  const run = runOf(withoutPauses(recent, own.timeline));
   if (run.length < LEAST_VISITORS) return null;
   const bad = run.filter(({ isBad }) => isBad);
   if (!isBroad(run, bad, own)) return null;
+  // The requests of a pause still show which routes the endpoint has.
   const extent = extentOf(run, recent);
   // A late response can be the work that the request has asked for, whereas an error or a lost request cannot.
   const lost = bad.filter(isLost).length;
@@ -128,28 +128,6 @@ function runOf(recent: readonly Judged[]): Judged[] {
   // Long polls are normal as long as the endpoint serves other requests.
   const servedAt = recent.findLast(({ isBad }) => !isBad)?.at ?? 0;
   return recent.slice(start).filter(({ mayBePoll, at }) => !mayBePoll || at > servedAt);
-}
-
-/**
- * A pause, as for a garbage collection or a single worker's slow page, delays all requests that arrive within it. Short waits
- * therefore count only while they go on. Requests of other kinds do not end them, because they may need no database.
- */
-function withoutPauses(recent: readonly Judged[], badSince: Millis): Judged[] {
-  const isWait = ({ isBad, result }: Judged): boolean => isBad && result !== "failed" && result !== "cut";
-  const kinds = new Set(recent.filter(isWait).map(({ kind }) => kind));
-  let served = 0;
-  const streaks = Map.groupBy(recent, ({ isBad, kind }) => (isBad || !kinds.has(kind) ? served : ++served));
-  const paused = [...streaks].flatMap(([servedBefore, streak]) => {
-    const waits = streak.filter(isWait);
-    const since = Math.min(waits[0]?.at ?? 0, servedBefore === 0 && served === 0 ? badSince : Infinity);
-    const isOver = served - servedBefore >= PAUSE.overAfterServed;
-    const isBrief = waits.every(({ at }) => at - since < PAUSE.slowForMs);
-    return (isOver || isBrief) && waits.every(({ ms }) => ms < PAUSE.ms) ? waits : [];
-  });
-  // Callers with a short deadline give up in a single pause too, but not again and again.
-  const lost = paused.filter(isLost);
-  const isRepeated = (lost.at(-1)?.at ?? 0) - (lost[0]?.at ?? 0) >= PAUSE.slowForMs;
-  return recent.filter((sample) => !paused.includes(sample) || (isRepeated && isLost(sample)));
 }
 
 /** Whether the failures remain without the worst client, without the worst sticky key, and without the worst page. */

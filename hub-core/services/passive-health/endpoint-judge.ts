@@ -173,7 +173,6 @@ export class EndpointJudge {
     if (isFailing && history.recent(now).some(({ at, isBad }) => isBad && at > verdict.changedAt + RENEW_MS))
       this.#verdicts.decide(verdict, now);
     const peers = history.hasBad || writes.hasBad ? this.peersOf(name, services).map((peer) => peer.key) : null;
-
     const found = peers && this.#diagnose(watched, peers, now);
     if (!found) {
       watched.doubtedSince = null;
@@ -250,12 +249,7 @@ export class EndpointJudge {
     );
   }
 
-  #diagnose(
-    { history, writes }: Watched,
-    peers: readonly string[],
-
-    now: Millis,
-  ): Diagnosis | null {
+  #diagnose({ history, writes }: Watched, peers: readonly string[], now: Millis): Diagnosis | null {
     const ofAll = history.hasBad ? diagnose(history, this.#bestOf(peers, "history"), now) : null;
     // The writes of a wider fault must not keep the endpoint in doubt when its reads work again.
     if (ofAll && ofAll.bad.filter(({ kind }) => !isWrite(kind)).length > STRAY_READS) writes.forgetBad();

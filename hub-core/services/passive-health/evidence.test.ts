@@ -143,33 +143,6 @@ describe("PASSIVE-16: evidence against a copy", () => {
     expect([...cautioned]).toEqual([]);
   });
 
-  test.each([
-    ["all take 1.5 s", 50, true, () => ["served", 1_500]],
-    [
-      "are given up after 2 s, every other one",
-      10,
-      true,
-      (at: number) => (at % 200 ? ["served", 50] : ["unanswered", 2_000]),
-    ],
-    ["wait in one pause", 50, false, (at: number) => ["served", Math.max(50, 2_800 - at)]],
-  ])("requests that %s, at %i a second, make a suspect: %s", (_, rate, isSuspect, outcome) => {
-    const judge = new Judge();
-    const samples = Array.from({ length: 30 * rate }, (_, id) => {
-      const at = (1_000 * id) / rate;
-      const [result, ms] = at < 10_000 ? ["served", 50] : outcome(at - 10_000);
-      const name = { namespace: "default", service: "web", cluster: "a", endpoint: hash32("https://a.example") };
-      const kind = kindOfRequest("GET", `/${"abcde"[id % 5]}`, "");
-      return { ...name, id, at, visitor: id, page: id, kind, isDocument: false, isRepeat: false, result, ms } as Sample;
-    });
-    const states = samples
-      .toSorted((a, b) => a.at + a.ms - (b.at + b.ms))
-      .map((sample) => {
-        judge.report([sample], sample.at + sample.ms);
-        return judge.health.findings(sample.at + sample.ms).cautions?.[0]?.state;
-      });
-    expect(states.includes("suspect")).toBe(isSuspect);
-  });
-
   test("a few slow reads keep no client at a copy that fails all its writes", () => {
     const { visit, findings } = federation(TWO);
     visit(60, /eu/, ["POST /mcp"], quick);

@@ -3,6 +3,7 @@
 import { BoundedMap } from "../../base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { LATE_MS, type Sample, SLOW_FACTOR, WAITING_MARKS_MS } from "../traffic/samples.ts";
+import { WaitTimeline } from "./wait-timeline.ts";
 
 export interface Judged
   extends Pick<Sample, "id" | "at" | "result" | "ms" | "visitor" | "page" | "kind" | "isDocument"> {
@@ -49,6 +50,10 @@ export function isLost(sample: Judged): boolean {
   return isBad && !mayBePoll && (result === "unanswered" ? !isInBody : isDocument && hangs(sample) && sample.wasQuick);
 }
 
+export function isWait({ isBad, result }: Judged): boolean {
+  return isBad && result !== "failed" && result !== "cut";
+}
+
 function latestOf(times: Millis[]): Millis[] {
   return times.sort((a, b) => b - a).slice(0, PROMPT.requests);
 }
@@ -65,8 +70,7 @@ export class History {
   /** The starts of the latest requests that took hardly longer than usual. */
   #promptAt: Millis[] = [];
 
-  /** The start of its unbroken run of bad samples. A busy endpoint's recent samples are too few to show it. */
-  badSince: Millis = Infinity;
+  timeline = new WaitTimeline();
   /** Its latest visitors, with the newest last. */
   visitors: number[] = [];
   /** The latest requests that it has got after another endpoint, at most one of each client. */
@@ -77,13 +81,13 @@ export class History {
     const merged = new History();
     const recent = all.flatMap((each) => each.recent(now)).sort((a, b) => a.at + a.ms - (b.at + b.ms));
     for (const sample of recent.slice(-4 * MAX_RECENT)) merged.#keep({ ...sample });
+    merged.timeline = WaitTimeline.merged(all.map(({ timeline }) => timeline));
     for (const each of all) {
       merged.past.requests += each.past.requests - PRIOR;
       merged.past.bad += each.past.bad;
       for (const [kind, times] of each.#times) merged.#times.set(kind, [...times]);
       if (each.#main.lead > merged.#main.lead) merged.#main = { ...each.#main };
     }
-    merged.badSince = all.reduce((earliest, { badSince }) => Math.min(earliest, badSince), Infinity);
     merged.#promptAt = latestOf(all.flatMap((each) => each.#promptAt));
     const share = Math.ceil(MAX_VISITORS / all.length);
     merged.visitors = [...new Set(all.flatMap(({ visitors }) => visitors.slice(-share)))].slice(-MAX_VISITORS);
@@ -172,9 +176,7 @@ export class History {
       wasQuick: (usualMs ?? Infinity) < WAITING_MARKS_MS[0],
       isLearned: false,
     };
-    const endsRun =
-      at > this.badSince && (!this.hasBad || this.#recent.some((each) => each.isBad && each.kind === kind));
-    if (isBad || endsRun) this.badSince = isBad ? Math.min(this.badSince, at) : Infinity;
+    this.timeline.add(at, isWait(judged));
     this.#keep(judged);
     if (this.hasBad) this.#excuseOvertaken();
     if (sample.isRepeat && result !== "waiting")
@@ -205,13 +207,13 @@ export class History {
 
   /** Takes all recent samples as usual. */
   acquit(): void {
-    this.badSince = Infinity;
+    this.timeline = new WaitTimeline();
     for (const sample of this.#recent.splice(0)) this.#learn(sample);
   }
 
   /** The successes before them go too, or the endpoint would look better than a peer that had the same outage. */
   forgetBad(): void {
-    this.badSince = Infinity;
+    this.timeline = new WaitTimeline();
     const failedAt = Math.max(...this.#recent.filter(({ isBad }) => isBad).map(({ at }) => at));
     this.#recent = this.#recent.filter(({ at }) => at > failedAt);
   }
