@@ -176,7 +176,7 @@ export class History {
       wasQuick: (usualMs ?? Infinity) < WAITING_MARKS_MS[0],
       isLearned: false,
     };
-    this.timeline.add(at, isWait(judged));
+    this.timeline.add(judged, isWait(judged));
     this.#keep(judged);
     if (this.hasBad) this.#excuseOvertaken();
     if (sample.isRepeat && result !== "waiting")

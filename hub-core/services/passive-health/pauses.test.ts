@@ -5,6 +5,7 @@ import { LATE_MS, type Sample } from "../traffic/samples.ts";
 import { diagnose } from "./diagnosis.ts";
 import { History } from "./history.ts";
 import { Judge } from "./judge.test-helper.ts";
+import { WaitTimeline } from "./wait-timeline.ts";
 
 type Outcome = readonly [result: Sample["result"], ms: number];
 /** `at` counts from the start of the event, and is negative before it. */
@@ -13,6 +14,8 @@ type Scene = (at: number, id: number) => Outcome;
 const QUICK: Outcome = ["served", 50];
 const BEGINS_AT = 10_000;
 const NAME = { namespace: "default", service: "web", cluster: "a", endpoint: hash32("https://a.example") };
+
+const byReport = (a: Sample, b: Sample) => a.at + a.ms - (b.at + b.ms);
 
 /** Requests to ten routes in turn, in the order of their reports. A late one is first reported as waiting. */
 function samplesOf(scene: Scene, rate: number): Sample[] {
@@ -25,7 +28,7 @@ function samplesOf(scene: Scene, rate: number): Sample[] {
     .flatMap((sample): Sample[] =>
       sample.ms > LATE_MS ? [{ ...sample, result: "waiting", ms: LATE_MS }, sample] : [sample],
     )
-    .toSorted((a, b) => a.at + a.ms - (b.at + b.ms));
+    .toSorted(byReport);
 }
 
 function makesSuspect(scene: Scene, rate: number): boolean {
@@ -65,6 +68,34 @@ describe.each([10, 50, 200])("PASSIVE-16: at %i requests a second", (rate) => {
   ])("%s make a suspect", (_, scene) => {
     expect(makesSuspect(scene, rate)).toBe(true);
   });
+});
+
+test("PASSIVE-16: quick files do not hide that the callers of a busy copy keep giving up", () => {
+  const file = { kind: kindOfRequest("GET", "/app.js", ""), result: "served", ms: 5 } as const;
+  const samples = samplesOf((at) => (at < 0 ? QUICK : ["unanswered", 800]), 70).map((sample) =>
+    sample.id % 7 < 5 ? { ...sample, ...file } : sample,
+  );
+  const history = new History();
+  for (const sample of samples.toSorted(byReport)) history.add(sample, 50);
+  expect(diagnose(history, [], 31_000)).not.toBeNull();
+});
+
+test("PASSIVE-16: a request that is reported several times counts as one wait", () => {
+  const timeline = new WaitTimeline();
+  const kind = kindOfRequest("GET", "/", "");
+  const addWaits = (): void => {
+    for (const at of [0, 500, 1_000, 1_500])
+      for (const [result, ms] of [
+        ["waiting", 1_000],
+        ["waiting", 2_000],
+        ["unanswered", 2_500],
+      ] as const)
+        timeline.add({ at, kind, result, ms }, true);
+  };
+  addWaits();
+  expect(timeline.waitingSince(1_500)).toBe(1_500);
+  addWaits();
+  expect(timeline.waitingSince(1_500)).toBe(500);
 });
 
 test("PASSIVE-16: a slow start is a pause, even if the last request before the idle time has failed", () => {

@@ -28,7 +28,7 @@ export function withoutPauses(recent: readonly Judged[], timeline: WaitTimeline)
 /** A request that begins near the end of a pause does not wait long enough to be late. */
 function fitOnePause(waits: readonly Judged[], timeline: WaitTimeline): boolean {
   // The reports of a pause may have displaced the successes between the waits before it.
-  const first = waits.find(({ at }) => timeline.servedAround(at) < OVER_AFTER_SERVED) ?? waits[0];
+  const first = waits.find(({ at }) => timeline.promptAround(at) < OVER_AFTER_SERVED) ?? waits[0];
   const since = timeline.waitingSince(first?.at ?? 0);
   return waits.every(({ at, ms }) => at - since + Math.min(ms, LATE_MS) < PAUSE_MS);
 }

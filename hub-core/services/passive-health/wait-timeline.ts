@@ -1,17 +1,25 @@
 /** Shows for how long an endpoint's requests have kept waiting. A busy endpoint's recent samples are too few for that. */
 import { BoundedMap } from "../../base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
+import { isFile } from "../traffic/kinds.ts";
+import { type Sample, WAITING_MARKS_MS } from "../traffic/samples.ts";
 
-/** No late request begins in the last second of a pause, so at least one slot separates two pauses. */
+/** A request from the last second of a pause is not late, so a whole slot without late ones separates two pauses. */
 const SLOT_MS: DurationMs = 500;
 const MAX_SLOTS = 16;
-/** A minor route whose requests always wait stays below this share, although each of them is reported several times. */
-const LEAST_SHARE = 1 / 3;
+/** A minor route whose requests always wait seldom reaches both limits. */
+const LEAST = { waits: 2, share: 1 / 3 };
 
+/** A wait may be reported while it lasts, at its end, or both. The larger of the two counts has each wait only once. */
 interface Slot {
-  readonly samples: number;
-  readonly waits: number;
+  lastingWaits: number;
+  endedWaits: number;
+  /** Requests that have not waited. Files are left out, because they may stay quick while all pages wait. */
+  prompt: number;
 }
+
+const emptySlot = (): Slot => ({ lastingWaits: 0, endedWaits: 0, prompt: 0 });
+const indexOf = (at: Millis): number => Math.floor(at / SLOT_MS);
 
 export class WaitTimeline {
   /** By the start of the requests, because their reports arrive in another order. */
@@ -19,36 +27,39 @@ export class WaitTimeline {
 
   static merged(all: readonly WaitTimeline[]): WaitTimeline {
     const merged = new WaitTimeline();
-    const slots = all.flatMap((each) => [...each.#slots]).sort(([a], [b]) => a - b);
-    for (const [index, slot] of slots) merged.#count(index, slot);
+    for (const [index, slot] of all.flatMap((each) => [...each.#slots]).sort(([a], [b]) => a - b)) {
+      const sum = merged.#slots.getOrInsertComputed(index, emptySlot);
+      sum.lastingWaits += slot.lastingWaits;
+      sum.endedWaits += slot.endedWaits;
+      sum.prompt += slot.prompt;
+    }
     return merged;
   }
 
-  add(at: Millis, isWait: boolean): void {
-    this.#count(Math.floor(at / SLOT_MS), { samples: 1, waits: Number(isWait) });
+  add({ at, ms, kind, result }: Pick<Sample, "at" | "ms" | "kind" | "result">, isWait: boolean): void {
+    const isReportedAgain = result === "waiting" && ms >= WAITING_MARKS_MS[0];
+    if (isReportedAgain || (!isWait && isFile(kind))) return;
+    const slot = this.#slots.getOrInsertComputed(indexOf(at), emptySlot);
+    if (!isWait) slot.prompt += 1;
+    else if (result === "waiting") slot.lastingWaits += 1;
+    else slot.endedWaits += 1;
   }
 
   /** The time since which requests had certainly kept waiting when one began `at`. */
   waitingSince(at: Millis): Millis {
-    let index = Math.floor(at / SLOT_MS);
+    let index = indexOf(at);
     while (this.#hasWaits(index) && this.#hasWaits(index - 1)) index -= 1;
     return Math.min(at, (index + 1) * SLOT_MS);
   }
 
-  /** The number of other samples from around `at`, or 0 if requests kept waiting then. */
-  servedAround(at: Millis): number {
-    const index = Math.floor(at / SLOT_MS);
-    const slot = this.#slots.get(index);
-    return !slot || this.#hasWaits(index) ? 0 : slot.samples - slot.waits;
+  /** How many requests from around `at` have not waited. It is 0 if many others have. */
+  promptAround(at: Millis): number {
+    return this.#hasWaits(indexOf(at)) ? 0 : (this.#slots.get(indexOf(at))?.prompt ?? 0);
   }
 
   #hasWaits(index: number): boolean {
-    const slot = this.#slots.get(index);
-    return slot !== undefined && slot.waits >= LEAST_SHARE * slot.samples;
-  }
-
-  #count(index: number, { samples, waits }: Slot): void {
-    const known = this.#slots.get(index);
-    this.#slots.set(index, { samples: samples + (known?.samples ?? 0), waits: waits + (known?.waits ?? 0) });
+    const { lastingWaits, endedWaits, prompt } = this.#slots.get(index) ?? emptySlot();
+    const waits = Math.max(lastingWaits, endedWaits);
+    return waits >= Math.max(LEAST.waits, LEAST.share * (waits + prompt));
   }
 }
