@@ -342,6 +342,19 @@ const FAULTS: Exchanges = {
   "Cloudflare's 524": { ...answering(524), kind: "failing", status: 504 },
 };
 
+/** The copy breaks off once the visitor has bytes. An earlier break may end the visitor's connection before the head. */
+function brokenBody(): Exchange {
+  let breakOff = (): unknown => undefined;
+  return {
+    kind: "failing",
+    onBytes: () => breakOff(),
+    answer(response) {
+      breakOff = () => response.destroy();
+      response.writeHead(200, { "content-length": 9 }).write("half");
+    },
+  };
+}
+
 const FAILOVER: Exchanges = {
   "from a refused connection": { kind: "halfdead" },
   "from 503": { kind: "reads", answer: unavailable },
@@ -360,10 +373,7 @@ const FAILOVER: Exchanges = {
     status: 504,
     answer: (response) => setTimeout(() => response.end(), 400),
   },
-  "within a body": {
-    kind: "failing",
-    answer: (response) => response.writeHead(200, { "content-length": 9 }).write("half", () => response.destroy()),
-  },
+  "within a body": brokenBody(),
 };
 
 export const EXCHANGES: Exchanges = {
