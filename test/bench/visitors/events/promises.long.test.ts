@@ -31,12 +31,15 @@ const CASES: readonly [string, EventName, SettingName, seed: number][] = [
   ["retries add little load while all copies answer 503", "all-503", "site", 3],
 ];
 
+/** All runs share one process, so the usual limit of one hook is too short on a slow machine. */
+const TIMEOUT_PER_RUN_MS = 60_000;
+
 let results: Result[];
 
 beforeAll(async () => {
   const runs = CASES.map(([, event, setting, seed]) => ({ event, setting, seed, seconds: EVENTS[event].seconds }));
   results = await measured<Result>("visitors/events/simulated.ts", runs, () => undefined, 1);
-});
+}, CASES.length * TIMEOUT_PER_RUN_MS);
 
 test.each(CASES.map(([title], at) => [title, at] as const))("%s", (_, at) => {
   expect(missedAims([results[at] as Result], released)).toEqual([]);
